@@ -81,8 +81,8 @@ Result<bool> ReplayAttempt::replay_records(ReplayFollower& follower) {
 bool ReplayAttempt::needs_merge() const {
   // A command reads what replay would print, and each target topic has a run of its own.
   if (options_.read.group.pipes_all()) return targets_.size() == 1;
-  return options_.speed || options_.read.count || options_.timestamps_now() ||
-         targets_.merges_topics() || targets_.repartitions();
+  const bool mixes_partitions = targets_.merges_topics() || targets_.repartitions();
+  return options_.speed || options_.read.count || options_.timestamps_now() || mixes_partitions;
 }
 
 /// Saves the last checkpoint, unless opening has failed, and closes the producer.
@@ -123,40 +123,52 @@ Error ReplayAttempt::with_first_unstored(Error error) const {
         fmt::format("{}-{}", options_.target_name(s.at().topic), partition.value());
     if (first == nullptr || error.subject == partition_name) first = &s;
   }
-  if (first == nullptr || to_.program != nullptr || !options_.read.follow ||
-      recovery_of(error.code) != Recovery::kStop || error.code == Errc::kConflict)
-    return error;
+  const bool forwards_records = options_.read.follow && to_.program == nullptr;
+  const bool blocks_forwarding =
+      recovery_of(error.code) == Recovery::kStop && error.code != Errc::kConflict;
+  if (first == nullptr || !forwards_records || !blocks_forwarding) return error;
   error.context = "cannot forward: " + error.context;
   return first->at_offset(first->first_unsaved, error);
+}
+
+/// Does what must lie between a copy without errors and the last checkpoint.
+Result<void> ReplayAttempt::end_copying() {
+  // The last checkpoint saves where the groups were put. If this one fails, that has the error.
+  if (groups_ && pending_signal() == 0 && checkpoints_.save(Downstream::Save::kNow))
+    TRY(move_groups());
+  if (options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
+    to_.program->end_run(false);
+  // A program stores its dead letters during a checkpoint, and only the next one can count them.
+  if (phase_ == Phase::kDone && to_.program != nullptr && dead_letters_.topic() != nullptr)
+    (void)checkpoints_.save(Downstream::Save::kNow);  // If it fails, so does the last one.
+  return {};
+}
+
+/// Adds the errors that a verbatim copy went on after. With -f, left-out topics were warnings.
+void ReplayAttempt::add_source_errors(std::vector<Error>& errors) const {
+  const SourceTopics& from = sources_.from();
+  if (!options_.read.follow)
+    for (const auto& [topic, error] : from.refused)
+      errors.push_back(error);
+  errors.insert(errors.end(), from.deferred_errors.begin(), from.deferred_errors.end());
 }
 
 ReplayAttempt::Outcome ReplayAttempt::run(const Printer& printer) {
   Downstream& downstream = checkpoints_.downstream();
   auto done = open(printer);
   if (done) done = copy();
-  // What failed in reading does not touch what was read before; a writer that failed refuses,
-  // and `stored` then has its error again.
-  const bool target_failed =
+  // After a read error, what was read before is still stored. After a failure to store, the last
+  // checkpoint fails with the same error, which is then reported only once.
+  const bool storing_failed =
       phase_ != Phase::kOpening && (downstream.failed() || dead_letters_.failed());
-  // The last checkpoint notes where the groups were put. If this one fails, that has the error.
-  if (done && groups_ && pending_signal() == 0 && checkpoints_.save(Downstream::Save::kNow))
-    done = move_groups();
-  if (done && options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
-    to_.program->end_run(false);
-  // A program stores its dead letters during a checkpoint, and only the next one can count them.
-  if (done && phase_ == Phase::kDone && to_.program != nullptr && dead_letters_.topic() != nullptr)
-    (void)checkpoints_.save(Downstream::Save::kNow);  // if it fails, so does the last one
+  if (done) done = end_copying();
   const auto stored = store_rest();
   if (!stored && restarts_.absorb_refusal(downstream, stored.error())) return {};
   // The start of a program stores the results that an interrupted run has held.
   if (phase_ == Phase::kOpening && restarts_.absorb_refusal(downstream, done.error())) return {};
   Outcome out{.errors = {}, .complete = done && stored && phase_ == Phase::kDone};
-  if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
-  const SourceTopics& from = sources_.from();
-  if (!options_.read.follow)
-    for (const auto& [topic, error] : from.refused)
-      out.errors.push_back(error);
-  out.errors.insert(out.errors.end(), from.deferred_errors.begin(), from.deferred_errors.end());
+  if (!done && (stored || !storing_failed)) out.errors.push_back(done.error());
+  add_source_errors(out.errors);
   if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
   return out;
 }

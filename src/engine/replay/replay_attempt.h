@@ -67,8 +67,10 @@ class ReplayAttempt {
     return verbatim_ ? verbatim_->move_groups() : offset_syncs_->move_groups(*groups_);
   }
   void count_stored();
+  [[nodiscard]] Result<void> end_copying();
   [[nodiscard]] Result<void> store_rest();
   [[nodiscard]] Error with_first_unstored(Error error) const;
+  void add_source_errors(std::vector<Error>& errors) const;
 
   ReplaySources& sources_;
   RecordDecoder& decoder_;
