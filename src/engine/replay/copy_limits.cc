@@ -19,7 +19,9 @@ TopicChange lifted_limits(const TopicConfig& source, const TopicConfig& copy) {
     change.erase.emplace_back("max.compaction.lag.ms");
   const bool limited =
       (copy.is_set("retention.ms") && copy.retention_ms() >= 0) || copy.retention_bytes() >= 0;
-  if ((copy.compacts() && !source.compacts()) || (copy.deletes() && limited && !source.deletes()))
+  const bool only_copy_compacts = copy.compacts() && !source.compacts();
+  const bool only_copy_deletes = copy.deletes() && limited && !source.deletes();
+  if (only_copy_compacts || only_copy_deletes)
     change.set.emplace_back("cleanup.policy", source.compacts()  ? "compact"
                                               : source.deletes() ? "delete"
                                                                  : "");

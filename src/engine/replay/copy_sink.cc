@@ -74,7 +74,8 @@ bool CopySink::was_left_out(const ReplaySource& source) {
   const RecordView& r = source.record();
   const ProducerRecord copy{
       r.timestamp, r.key, r.value, *r.headers, {source.number, r.offset, source.batch().codec()}};
-  return file_ != nullptr && file_->remembers(kLeftOutFact) && !file_->options.resend_doubtful &&
+  const bool may_have_gaps = file_ != nullptr && file_->remembers(kLeftOutFact);
+  return may_have_gaps && !file_->options.resend_doubtful &&
          source.target->earlier_fate(partition_, copy) == EarlierFate::kLeftOut &&
          check(source, copy);
 }

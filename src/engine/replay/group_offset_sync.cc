@@ -133,7 +133,6 @@ Result<bool> GroupOffsetSync::commit(const std::string& name, Group& group,
     Moved& last = moved[{copy->source->name, copy->partition}];
     const TopicPartition at{copy->target->name, copy->partition};
     const std::optional<Offset> present = committed_offset(record, at);
-    const auto note = notes.find(moved_key(name, *copy));
     // A reset keeps the metadata, so in a verbatim copy a replay's metadata proves nothing unless
     // the offset is the source's. The source's own commit time, or what has replaced it, also
     // counts.
@@ -143,9 +142,6 @@ Result<bool> GroupOffsetSync::commit(const std::string& name, Group& group,
       if (is_replay_metadata(found) || (found == metadata && has_note_or_mark(found)))
         new_notes[moved_key(name, *copy)] = std::to_string(offset.value());
     }
-    const bool ours =
-        present && ((!options_.verbatim && is_replay_metadata(record->offsets.at(at).metadata)) ||
-                    (note != notes.end() && note->second == std::to_string(present->value())));
     const bool first = std::exchange(last.source, offset) < Offset(0);
     OffsetTranslator::Translation translated{offset};
     if (copy->ranges != nullptr) {
@@ -157,6 +153,12 @@ Result<bool> GroupOffsetSync::commit(const std::string& name, Group& group,
     }
     bool replace = true;
     if (present) {
+      const auto note = notes.find(moved_key(name, *copy));
+      const bool has_our_metadata =
+          !options_.verbatim && is_replay_metadata(record->offsets.at(at).metadata);
+      const bool is_in_notes =
+          note != notes.end() && note->second == std::to_string(present->value());
+      const bool ours = has_our_metadata || is_in_notes;
       TRY_ASSIGN(replace, replaces(name, *copy, *present, translated, ours, first));
     }
     if (translated.kind >= TranslationKind::kEarlier && (replace || present == translated.offset))

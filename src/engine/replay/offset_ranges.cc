@@ -100,9 +100,10 @@ std::optional<OffsetRanges> OffsetRanges::parse(std::string_view text) {
     const auto next = [&](auto& n) { return number(take_field(fields, ','), n); };
     Range r{out.end(), {}};
     int shared = 0;
-    if (!next(source) || !next(target) || !next(r.records) || !next(shared) || !next(r.filter) ||
-        !fits(source, r.begin.source) || !fits(target, r.begin.target) || r.records > target)
-      return std::nullopt;
+    const bool has_lengths = next(source) && next(target);
+    const bool has_all_fields = has_lengths && next(r.records) && next(shared) && next(r.filter);
+    const bool lengths_fit = fits(source, r.begin.source) && fits(target, r.begin.target);
+    if (!has_all_fields || !lengths_fit || r.records > target) return std::nullopt;
     r.end = {r.begin.source + source, r.begin.target + target};
     r.shared = shared != 0;
     out.ranges_.push_back(r);

@@ -63,10 +63,12 @@ Result<void> ReplayFollower::commit(bool caught_up) {
 Result<bool> ReplayFollower::end_round(bool caught_up) {
   const bool had_work = sources_.changed();
   if (!sources_.from().outdated) TRY(commit(caught_up));
+  const bool has_just_committed = had_work && !sources_.changed();
+  const bool lingers = options_.read.group.commit_linger_ms && checkpoints_.holds_transaction();
   // An open transaction holds up the target's consumers, so --linger passes before the next begins.
   // That must not count as the idle time that ends the command.
-  if (options_.read.group.commit_linger_ms && checkpoints_.holds_transaction() && caught_up &&
-      had_work && !sources_.changed() && !std::ranges::all_of(sources_, &ReplaySource::finished))
+  if (lingers && caught_up && has_just_committed &&
+      !std::ranges::all_of(sources_, &ReplaySource::finished))
     checkpoints_.linger(timeout_ms_.value_or(INT64_MAX) / 2);
   TRY(sources_.check_for_changes());
   return !sources_.from().outdated;

@@ -92,10 +92,11 @@ Result<ReplaySources::Starts> ReplaySources::add_partitions() {
   Starts starts;
   for (const TopicInfo& topic : from_.topics) {
     TRY_ASSIGN(const auto partitions, choose_partitions(topic, options_));
+    const bool has_followed_before = options_.follow && !saved_ids.empty();
+    const bool is_newly_named =
+        !saved_topics.contains(topic.name) && std::ranges::count(options_.topics, topic.name) > 0;
     // A partition that has appeared since a replay with -f first ran is copied from its start.
-    const bool later = tally_.begun || (options_.follow && !saved_ids.empty() &&
-                                        (saved_topics.contains(topic.name) ||
-                                         std::ranges::count(options_.topics, topic.name) == 0));
+    const bool later = tally_.begun || (has_followed_before && !is_newly_named);
     for (const PartitionId partition : partitions) {
       ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
       s.info = &topic;

@@ -80,7 +80,8 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   Process& command = *worker.command;
   // The exit is checked first, so that all that the command wrote before it is read below.
   const auto& end = command.poll();
-  if (end && !failure_ && (end->status != 0 || end->interrupted || !worker.input_closed)) {
+  const bool ended_badly = end && (end->status != 0 || end->interrupted || !worker.input_closed);
+  if (ended_badly && !failure_) {
     failure_ = end;
     stop(false);
   }
@@ -101,10 +102,10 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   worker.ended = end && got == 0;
   worker.well_fed = is_well_fed(worker, got);
   // The answer to the last record may lack its delimiter. Any other such line was cut off.
-  if (worker.ended && !failure_ && !worker.output.empty() &&
-      worker.answered + std::ranges::count(worker.output.text(), delimiter_.back()) + 1 >=
-          worker.sent &&
-      !worker.output.text().ends_with(delimiter_))
+  const std::string_view text = worker.output.text();
+  const bool ends_in_mid_line = worker.ended && !text.empty() && !text.ends_with(delimiter_);
+  if (ends_in_mid_line && !failure_ &&
+      worker.answered + std::ranges::count(text, delimiter_.back()) + 1 >= worker.sent)
     worker.output.append(as_bytes(delimiter_));
   return {};
 }
@@ -121,8 +122,8 @@ bool StreamRun::is_well_fed(const Worker& worker, std::size_t got) const {
 bool StreamRun::wants_output(const Worker& worker) const {
   if (holds_answers_) return false;
   const Worker* const next = unanswered() == 0 ? nullptr : &workers_[oldest().worker];
-  return next == nullptr || next == &worker || next->ended || failure_ ||
-         worker.output.size() - worker.used < kWaitingOutputMax;
+  const bool waits_for_another = next != nullptr && next != &worker && !next->ended;
+  return !waits_for_another || failure_ || worker.output.size() - worker.used < kWaitingOutputMax;
 }
 
 Result<std::optional<std::string_view>> StreamRun::next_line(Worker& worker) {
@@ -243,8 +244,8 @@ Result<void> StreamRun::pump(const OnAnswer& on_answer) {
   if (on_answer) TRY(parse_answers(on_answer));
   backlogged_ = std::ranges::any_of(
       workers_, [&](const Worker& w) { return w.input.size() - w.written >= input_bytes_max_; });
-  ended_ = (closing_ || failure_) && on_answer && !holds_answers_ &&
-           std::ranges::all_of(workers_, &Worker::ended);
+  const bool emitted_all = on_answer && !holds_answers_;
+  ended_ = (closing_ || failure_) && emitted_all && std::ranges::all_of(workers_, &Worker::ended);
   return {};
 }
 

@@ -346,16 +346,17 @@ Result<void> StreamRunner::on_end() {
   if (only_partition_) crashes_.survived(*only_partition_, sent_);
   const CommandEnd end = run_->failure().value_or(CommandEnd());
   const bool failed = end.status != 0 || end.interrupted;
+  const bool ended_short = !end.interrupted && (failed || answered_ < sent_);
   // A tagged answer stands, whatever becomes of its command.
-  if (options_.tagged && answered_ > 0 && !end.interrupted && (failed || answered_ < sent_))
-    TRY(commit());
+  if (options_.tagged && answered_ > 0 && ended_short) TRY(commit());
+  const bool needs_probe = !run_limit_.verified() && answered_ > 0 && probed_lines_ == 0;
+  const bool exited_early = run_->failure() || !run_->has_read_all();
   Result<void> done;
   if (failed) {
     done = on_failure(end);
   } else if (!run_limit_.verified() && run_->has_spare_output()) {
     return fail(miscounted("the command printed more lines than it was given records"));
-  } else if (!run_limit_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
-             (answered_ < sent_ || !run_->has_read_all() || run_->failure())) {
+  } else if (needs_probe && !finishing_ && (answered_ < sent_ || exited_early)) {
     begin_probe();  // A startup line could have made up for an unanswered record.
   } else if (answered_ == sent_) {
     has_ended_once_ = run_limit_.verified() || run_->failure();
@@ -364,9 +365,9 @@ Result<void> StreamRunner::on_end() {
     done = commit();
   } else {
     const std::int64_t missing = sent_before_ + sent_ - run_->answers();
-    const bool left = run_->failure() || !run_->has_read_all() || run_limit_.exits_early();
-    if (finishing_ || (run_->answers() == 0 && (sent_ == 1 || !left)) ||
-        (!left && !run_limit_.on_missing_answers(sent_)))
+    const bool left = exited_early || run_limit_.exits_early();
+    const bool never_answers = run_->answers() == 0 && (sent_ == 1 || !left);
+    if (finishing_ || never_answers || (!left && !run_limit_.on_missing_answers(sent_)))
       return fail(miscounted(
           fmt::format("the command printed {} {}line{} fewer than it was given records", missing,
                       options_.tagged ? "tagged " : "", missing == 1 ? "" : "s")));
@@ -422,9 +423,10 @@ StreamScheduler::StreamStatus StreamRunner::observe(bool delivered) {
   s.is_trial = trial.has_value();
   s.verified = run_limit_.verified();
   s.stays_open = run_limit_.stays_open() && !finishing_;
-  s.must_end = finishing_ || context_.input.ended() || retry_due ||
-               sent_before_ + sent_ >= trial.value_or(run_limit_.lifetime()) ||
-               ((trial || only_partition_) && (!s.has_input || !s.has_room));
+  const bool input_is_over = finishing_ || context_.input.ended();
+  const bool at_limit = sent_before_ + sent_ >= trial.value_or(run_limit_.lifetime());
+  const bool trial_is_starved = (trial || only_partition_) && (!s.has_input || !s.has_room);
+  s.must_end = input_is_over || retry_due || at_limit || trial_is_starved;
   s.revoked = std::ranges::any_of(
       parts_, [&](const auto& part) { return context_.input.find(part.first)->revoking; });
   s.input_blocked = (context_.input.needs_commit() && !s.has_input) || would_fill(0);
@@ -441,8 +443,9 @@ Result<void> StreamRunner::schedule(bool delivered) {
   const StreamScheduler::StreamStatus seen = observe(delivered);
   const Step step = scheduler_.decide(seen, steady_ms());
   committable_ = scheduler_.is_committable(seen, steady_ms());
-  if (step == Step::kClose && seen.input_blocked && seen.verified && !seen.must_end &&
-      !std::exchange(advised_of_restarts_, true))
+  const bool closes_to_commit =
+      step == Step::kClose && seen.input_blocked && seen.verified && !seen.must_end;
+  if (closes_to_commit && !std::exchange(advised_of_restarts_, true))
     context_.late_advice.give(
         "stream-holds",
         "--stream: the command holds back or omits output lines, so it is restarted for each "
@@ -600,9 +603,8 @@ Result<void> StreamRunner::step() {
 
 void StreamRunner::reopen() {
   CHECK(run_.has_value() == (phase_ != Phase::kIdle));
-  const bool open =
-      results_.accepts() && (phase_ == Phase::kIdle ||
-                             (phase_ == Phase::kRunning && !run_->closing() && !run_->failure()));
+  const bool run_is_open = phase_ == Phase::kRunning && !run_->closing() && !run_->failure();
+  const bool open = results_.accepts() && (phase_ == Phase::kIdle || run_is_open);
   const std::int64_t before = run_ ? sent_before_ : 0;
   const std::int64_t flowing = run_ ? scheduler_.allowed() : options_.jobs.value_or(1);
   allowed_ = !open                ? 0

@@ -50,12 +50,13 @@ class StreamRunner final : public Runner {
   }
   void release(int id) override { crashes_.leave(id); }
   bool idle() const override {
-    return results_.empty() && parts_.empty() && phase_ != Phase::kProbing &&
-           !((run_ || results_.holds_dead_letters()) && context_.input.ended());
+    const bool all_committed = results_.empty() && parts_.empty() && phase_ != Phase::kProbing;
+    return all_committed && !((run_ || results_.holds_dead_letters()) && context_.input.ended());
   }
   bool working() const override {
-    return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
-           (sent_ > 0 && (context_.input.has_records() || run_->closing()));
+    const bool has_pending_work =
+        !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing;
+    return has_pending_work || (sent_ > 0 && (context_.input.has_records() || run_->closing()));
   }
   bool only_awaits_commit() const override {
     return options_.to && accepted_ > 0 && scheduler_.state() == StreamScheduler::State::kAnswered;

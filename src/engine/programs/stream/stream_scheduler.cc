@@ -75,8 +75,9 @@ bool StreamScheduler::must_close(const StreamStatus& s, std::int64_t now) const 
   if (s.stays_open && state_ == State::kOwing &&
       now - silent_since_ms_ < kSilenceCloseMs + 2 * longest_silence_ms_)
     return false;
-  const bool needs_commit = s.revoked || s.input_blocked || now - window_ms_ >= kUnverifiedMs ||
-                            (state_ == State::kAnswered && !s.has_room);
+  const bool is_full = state_ == State::kAnswered && !s.has_room;
+  const bool needs_commit =
+      s.revoked || s.input_blocked || is_full || now - window_ms_ >= kUnverifiedMs;
   if (!s.verified && !s.is_trial && needs_commit) return true;
   return s.must_end || stuck || is_overdue(s, now);
 }
@@ -137,11 +138,9 @@ StreamScheduler::Step StreamScheduler::decide(const StreamStatus& s, std::int64_
   if (state_ != State::kClosed) state_ = s.answered < s.sent ? State::kOwing : State::kAnswered;
   const bool awaited = s.answered == s.sent && (s.revoked || s.input_blocked || !s.has_room);
   commit_ms_ = awaited ? now : now + s.commit_wait_ms;
+  const bool owes_only_its_exit = state_ == State::kClosed && s.answered == s.sent && s.sent > 0;
   if (state_ != State::kAnswered && now - silent_since_ms_ >= rules_.timeout_ms.value_or(INT64_MAX))
-    return state_ == State::kClosed && s.answered == s.sent && s.sent > 0 && !s.verified &&
-                   rules_.follows
-               ? Step::kProbe
-               : Step::kTimeOut;
+    return owes_only_its_exit && !s.verified && rules_.follows ? Step::kProbe : Step::kTimeOut;
   if (state_ == State::kClosed) return decide_closed(s, now);
   warn_of_silence(s, now);
   if (must_close(s, now)) {
