@@ -160,7 +160,8 @@ ReplayAttempt::Outcome ReplayAttempt::run(const Printer& printer) {
   // After a read error, what was read before is still stored. After a failure to store, the last
   // checkpoint fails with the same error, which is then reported only once.
   const bool storing_failed =
-      phase_ != Phase::kOpening && (downstream.failed() || dead_letters_.failed());
+      phase_ != Phase::kOpening &&
+      (downstream.failed() || dead_letters_.failed() || sources_.sync_failed());
   if (done) done = end_copying();
   const auto stored = store_rest();
   if (!stored && restarts_.absorb_refusal(downstream, stored.error())) return {};

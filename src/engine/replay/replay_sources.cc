@@ -226,11 +226,13 @@ bool ReplaySources::has_unseen_restore() const {
 Result<void> ReplaySources::sync() {
   if ((!options_.follow && file_ == nullptr) || from_.backend->store() == nullptr) return {};
   for (ReplaySource& s : sources_) {
-    if (std::exchange(s.synced, s.done) == s.done) continue;
+    if (s.synced == s.done) continue;
     Consumer::CommitTarget nowhere;
     nowhere.store = [](const PartitionOffsets& /*offsets*/) { return Result<void>(); };
     auto done = consumer_.commit({{s.at(), s.done}}, nowhere);
-    if (!done && done.error().code != Errc::kDeleted) return done;
+    sync_failed_ = !done && done.error().code != Errc::kDeleted;
+    if (sync_failed_) return done;
+    s.synced = s.done;
   }
   return {};
 }

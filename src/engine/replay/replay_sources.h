@@ -140,6 +140,8 @@ class ReplaySources {
   /// copied records, and new records with their offsets would be skipped. It does nothing for a
   /// cluster, or with neither -f nor a resume file. A deleted topic is no error.
   [[nodiscard]] Result<void> sync();
+  /// Returns whether the last sync() failed. No checkpoint is saved until one succeeds.
+  [[nodiscard]] bool sync_failed() const { return sync_failed_; }
   /// Calls sync(), puts the positions into the resume file's next checkpoint, and clears changed().
   [[nodiscard]] Result<void> prepare_checkpoint();
 
@@ -184,6 +186,7 @@ class ReplaySources {
   /// This holds the restores of each topic.
   std::map<std::string, UnseenRestores> source_restores_;
   bool changed_ = false;
+  bool sync_failed_ = false;
 };
 
 /// Says how a new replay, with these topics and this ResumeOptions::identity, overlaps with the job

@@ -4,6 +4,7 @@
 #include "engine/replay/replay_attempt.h"
 #include "engine/replay/replay_loop.h"
 #include "support/engine_fixture.h"
+#include "support/fault_fs.h"
 
 namespace spool::test {
 namespace {
@@ -26,6 +27,13 @@ class MirrorTest : public EngineTest {
     must(append(*process->appender("s", n % 2), {value}, TimestampMs(kStart.value() + n)));
   }
 
+  /// Is like open_backend(), but the calls that `faults` plans fail.
+  std::unique_ptr<Backend> open_faulty_backend() {
+    engine = EngineContext(reporter);
+    const Store::Options store{faults, clock, reporter, "", true};
+    return std::make_unique<DirectoryBackend>(must(Store::open_for_writing(store, root, true)),
+                                              store, false);
+  }
   [[nodiscard]] ConsumerOptions reading() const {
     ConsumerOptions out;
     out.resumable = true;
@@ -36,7 +44,7 @@ class MirrorTest : public EngineTest {
   /// The source's side of one attempt.
   struct Attempt {
     explicit Attempt(MirrorTest& test)
-        : backend(test.open_backend()),
+        : backend(test.open_faulty_backend()),
           consumer(must(backend->consumer(test.reading()))),
           finder(*consumer, test.options.read,
                  [this](const TopicInfo& topic, const auto& partitions) -> Result<void> {
@@ -61,7 +69,7 @@ class MirrorTest : public EngineTest {
     ProgressMeter meter;
     ReplaySources sources;
   };
-  /// Whether it is complete, or its first error.
+  /// Returns whether the attempt is complete, or its one error.
   Result<bool> replay() {
     Attempt attempt(*this);
     ProducerOptions writing;
@@ -79,11 +87,13 @@ class MirrorTest : public EngineTest {
         ReplayAttempt(attempt.sources, attempt.decoder,
                       {*attempt.backend, *producer, program.get()}, restarts, options, engine)
             .run(attempt.printer);
+    EXPECT_LE(outcome.errors.size(), 1U);
     if (!outcome.errors.empty()) return fail(outcome.errors.front());
     return outcome.complete;
   }
 
   ReplayOptions options;
+  FaultFs faults;
 };
 
 TEST_F(MirrorTest, SourcesTrackWhatACheckpointLacks) {
@@ -127,6 +137,26 @@ TEST_F(MirrorTest, CheckpointsHaveThePositionsAndTheRanges) {
   must(replay());
   EXPECT_EQ(values("t", 0), (Values{"2", "4"}));
   EXPECT_EQ(values("t", 1), (Values{"1", "3"}));
+}
+
+TEST_F(MirrorTest, NoCheckpointPassesRecordsThatTheSourceCannotSync) {
+  // With -f, another checkpoint fails before the last one.
+  for (const bool follow : {false, true}) {
+    options.read.follow = follow;
+    options.to_topic = follow ? "followed" : "copied";
+    options.resume->path = dir / *options.to_topic;
+    add(5, "5");
+    faults.plan({.call = Call::kSync, .only = "s-1/00000000000000000000.log"});
+    const auto complete = replay();
+    ASSERT_FALSE(complete) << follow;
+    EXPECT_EQ(complete.error().code, Errc::kIo) << follow;
+    const auto saved =
+        must(ResumeFile::read(posix_fs(), options.resume->path, ResumeKind::kReplay));
+    EXPECT_EQ(saved->done.input.source(1).next, Offset(0)) << follow;
+
+    must(replay());
+    EXPECT_EQ(values(*options.to_topic, 1), values("s", 1)) << follow;
+  }
 }
 
 TEST_F(MirrorTest, TargetsRepartitionUnlessTheyMustNot) {
