@@ -16,8 +16,9 @@ enum class RecordFault : std::uint8_t {
   kMalformed,    ///< The input text is not a valid record.
   kUndecodable,  ///< --key-schema or --value-schema cannot decode it.
   kUntestable,   ///< --where has failed on it.
-  kUnprintable,  ///< A --jq whose results are printed has failed, or --csv '*' needs an object.
-  /// A --jq whose results are stored has failed, or the record's key, time or encoding has.
+  /// --jq has failed while its results are being printed, or --csv '*' got a non-object.
+  kUnprintable,
+  /// Making the record to store has failed: in --jq, or on its key, timestamp or encoding.
   kTransform,
   kCommand,  ///< The user's command has failed on it, or cannot be given it.
   kRefused,  ///< The target topic has refused it.
@@ -39,12 +40,15 @@ struct BadRecordPolicy {
   bool strict = false;
 
   enum class Action : std::uint8_t { kStop, kSkip, kDeadLetter };
-  /// Returns kSkip if the fault's option for skipping was given, otherwise kDeadLetter with
-  /// --dead-letter, and otherwise kStop. That option is --skip-undecodable for kUndecodable, none
-  /// for kCommand, and --on-bad skip for the other faults. There are two exceptions:
+  /// Returns the action for a fault. By default that is kDeadLetter with --dead-letter, and
+  /// otherwise kStop. It is kSkip instead in these cases:
   ///
-  /// - kUnprintable is always skipped.
-  /// - Consume and replay skip kUntestable, unless they have --dead-letter without --strict.
+  /// - kMalformed, kTransform, kRefused: with --on-bad skip.
+  /// - kUndecodable: with --skip-undecodable.
+  /// - kUntestable: with --on-bad skip. In consume and replay, also without --dead-letter or with
+  ///   --strict.
+  /// - kUnprintable: always.
+  /// - kCommand: never.
   ///
   /// Under --strict the result can still be kSkip, which RecordCounters::skip() turns into a stop.
   [[nodiscard]] Action action(RecordFault fault) const;

@@ -1,15 +1,17 @@
 #pragma once
-/// Decides when produce, consume or replay makes a timed commit of its offsets, transaction or
-/// checkpoint. A commit that further work waits for is not timed: the caller makes it at once.
+/// Decides when produce, consume or replay commits its offsets, transaction or checkpoint. It
+/// covers only timed commits. If further work must wait for a commit, the caller makes that commit
+/// at once.
 ///
-/// Each commit costs syncs or round trips, and some brokers throttle frequent ones, so a timed
-/// commit keeps an interval from the previous commit. After a pause that interval is over, and a
-/// command that has caught up commits at once. One with a backlog first works for an interval.
+/// Each commit costs syncs or round trips, and some brokers throttle frequent ones, so commits are
+/// an interval apart. A command that has no more input waiting commits as soon as the interval
+/// since its last commit is over. A command with a backlog first works for an interval.
 ///
-/// In a pipeline, where each command (a stage) reads the topic that another writes, those waits
-/// would add up. So a stage that reads committed results keeps the interval only on average, by a
-/// token bucket, and commits in step with the stage before it. The first stage has no bucket. It is
-/// slower by the duration of its commits, which refills the buckets of the others.
+/// In a pipeline, each command (a stage) reads the topic that another writes, and their waits would
+/// add up. So a stage that reads another's commits may commit early, in step with that stage. A
+/// token bucket makes it keep the interval on average. The first stage has no bucket, so its cycle
+/// is the interval plus the duration of a commit. That extra time refills the later stages'
+/// buckets.
 
 #include <algorithm>
 #include <cstdint>
@@ -39,7 +41,8 @@ class CommitPolicy {
   explicit CommitPolicy(std::optional<std::int64_t> linger_ms = {})
       : interval_ms_(std::min(linger_ms.value_or(kIntervalMs), kIntervalMaxMs)),
         backlog_ms_(interval_ms_) {}
-  /// Returns the policy for the results of a stage or a program. `follows` stands for -f.
+  /// Returns the policy for the results of a stage or a program. `follows` stands for --follow
+  /// (-f).
   [[nodiscard]] static CommitPolicy for_results(bool follows,
                                                 std::optional<std::int64_t> linger_ms) {
     return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : kIntervalMs));
@@ -56,7 +59,7 @@ class CommitPolicy {
   void on_input(Input input) { input_ = input; }
   /// Reports uncommitted work, finished or not. Only the first call after a commit has an effect.
   void on_work(std::int64_t now) { work_ms_ = work_ms_.value_or(now); }
-  /// Reports that a commit of such work has ended, whether it was timed or not.
+  /// Reports that a commit has ended, whether it was timed or not. `took_ms` is its duration.
   void on_commit(std::int64_t now, std::int64_t took_ms = 0) {
     const std::int64_t credit_ms = reads_commits(now) ? credit_max_ms() : 0;
     earliest_ms_ = std::clamp(earliest_ms_, now - credit_ms, now) + interval_ms_;
@@ -89,8 +92,8 @@ class CommitPolicy {
   [[nodiscard]] bool reads_commits(std::int64_t now) const {
     return input_.transactional || (input_.is_topic && was_idle_for(interval_ms_ / 2, now));
   }
-  /// Returns how long to wait for the other partitions of the earlier stage's commit. In a steady
-  /// flow, making two commits for one of that stage would empty the bucket.
+  /// Returns how long to wait for the earlier stage's commit to reach its other partitions. Without
+  /// this wait, a steady flow could cause two commits for each one upstream, and empty the bucket.
   [[nodiscard]] std::int64_t markers_ms(std::int64_t now) const {
     const bool waits =
         input_.partitioned && reads_commits(now) && !was_idle_for(2 * interval_ms_, now);

@@ -1,7 +1,8 @@
 #pragma once
-/// Holds back the records of a small file that `produce --resume --transaction` loads atomically,
-/// until the file is known to be good. A bad file is then rolled back by dropping them. Once the
-/// producer has one of its records, a rollback needs a restart of the load.
+/// Holds back a small file's records from the producer until the whole file is known to be good.
+/// `produce --resume --transaction` stores each file whole or not at all, and can then roll back a
+/// bad file by dropping the held records. Once the producer has a record of the file, a rollback
+/// needs a restart of the load.
 
 #include <deque>
 #include <functional>
@@ -20,7 +21,8 @@ class DeferredRecords {
   using Send = std::function<bool(const ProducerRecord&)>;
 
   void begin() { is_active_ = true; }
-  /// Returns whether it holds all records since begin(). If not, the caller sends records itself.
+  /// Returns whether records are being held back: from begin() until release() or drop(). While
+  /// this is false, the caller sends its records directly.
   [[nodiscard]] bool is_active() const { return is_active_; }
   /// Keeps a copy of the record. If the copies would exceed 16 MiB, it calls release() and sends
   /// this record too. Returns false if sending has failed.

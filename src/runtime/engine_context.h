@@ -32,8 +32,8 @@ struct EngineContext {
   std::optional<std::int64_t> timeout_ms;    ///< The value of --timeout.
   std::shared_ptr<RecordCounters> counters;  ///< Copies of the context share the same counters.
   std::shared_ptr<DryRun> dry_run = {};      ///< It is null without --dry-run.
-  /// If set, this is called for a topic that was created as a side effect, so that the command can
-  /// say where it is if that may surprise the user.
+  /// If set, this is called when a topic is created implicitly, as by a produce to a missing topic.
+  /// The command can then tell the user where the topic is.
   std::function<void(const std::string& topic)> on_created = {};
 
   // Only the simulators in the tests set the remaining fields.
@@ -41,7 +41,8 @@ struct EngineContext {
   client::Transport* transport = nullptr;  ///< Replaces the real network for clusters.
   std::function<std::unique_ptr<Process>()> make_process = {};  ///< Replaces processes of --exec.
   std::optional<std::string> scratch_dir = {};  ///< A real folder for files that the program reads.
-  /// A small limit makes even a small output of --pipe be stored in several checkpoints.
+  /// Forces a checkpoint after this many bytes of a --pipe program's output are stored, so that a
+  /// test can split even a small output over several checkpoints.
   std::size_t part_bytes = SIZE_MAX;
 };
 

@@ -1,7 +1,7 @@
 #pragma once
-/// Gives advice that may first come up in a later run of a job, such as at the first rotation of a
-/// log. Ordinary advice would be lost then, because an unattended job prints it only in its first
-/// run (see ReportPolicy).
+/// Prints a piece of advice once in a job's life, in whichever run it first comes up, such as at
+/// the first rotation of a log. Reporter::advice() would not do: without a terminal or -v, that
+/// prints only in a job's first run.
 
 #include <string>
 #include <string_view>
@@ -16,9 +16,9 @@ struct JobAdvice {
   Reporter reporter;
   ResumeFile* file = nullptr;  ///< Remembers which advice was given. It is null without --resume.
 
-  /// With a resume file, reports the text as an event the first time that the job gives advice with
-  /// this `key`. Without one, reports it as ordinary advice. `key` is one word for the kind of
-  /// advice. It is saved in the file, so it must not change between releases.
+  /// Gives the advice. With a resume file, it is printed (as Level::kEvent) only the first time
+  /// that the job uses this `key`. Without a resume file, it goes to Reporter::advice(). `key` is
+  /// one word for the kind of advice. The key is saved, so it must not change between releases.
   void give(std::string_view key, std::string text, Hints hints = {}) const {
     if (file != nullptr) {
       file->advise_once(key, std::move(text), std::move(hints));

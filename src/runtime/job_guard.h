@@ -24,11 +24,11 @@ struct JobProcesses {
   /// leaves the session.
   int shell = 0;
 
-  /// Updates `pids` and sends each the signal, which may be 0. Returns false if there are none.
-  /// Processes that spool may not signal are left out.
+  /// Finds the job's processes, stores them in `pids`, and sends each the signal (0 sends nothing).
+  /// Returns false if there are none. Processes that spool may not signal are left out.
   bool signal(int number);
-  /// Sends SIGSTOP until no new process appears. Call it before killing them, so that none sees the
-  /// end of another, or starts a process that would be missed.
+  /// Sends SIGSTOP until no new process appears. Call it before killing the job, so that no process
+  /// reacts to the death of another, or starts a child that would be missed.
   void freeze();
 };
 
@@ -49,7 +49,7 @@ class JobGuard {
   /// The guard keeps a copy of `input`, the write end of the job's standard input, so that the job
   /// cannot mistake spool's death for the end of its input.
   void watch(const std::string& id, int pid, int input = -1) const;
-  /// Makes the guard close that copy, so that the job can see the end of its input.
+  /// Makes the guard close its copy of `input`, so that the job can see the end of its input.
   void close_input(const std::string& id) const { watch(id, kInputClosed); }
   /// Says that the job has ended, so that the guard leaves its remaining processes alone.
   void forget(const std::string& id) const { watch(id, kEnded); }

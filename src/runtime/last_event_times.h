@@ -1,9 +1,9 @@
 #pragma once
-/// Remembers the last event time of each log file from which produce takes its records' timestamps.
-/// A line without a time of its own, as in a stack trace, inherits that time, even in a later run.
+/// Remembers the last timestamp that produce has parsed from the lines of each log file. A line
+/// without a time of its own, as in a stack trace, inherits that timestamp, even in a later run.
 ///
-/// With --resume, a checkpoint has the times as words `time=LOG,MS` in its `options` note, where
-/// older releases ignore them.
+/// With --resume, the times are saved in the checkpoint's note that begins with `options`. Each is
+/// a word `time=KEY,MS`, where KEY comes from key_of(). Older releases ignore these words.
 
 #include <cstdint>
 #include <map>
@@ -15,7 +15,8 @@
 
 namespace spool {
 
-/// The time zone in which a job reads local times. It is saved as the word `zone=READ,TZ`.
+/// The time zone in which a job reads local times. It is saved as the word `zone=READ,TZ`, where
+/// READ stands for `has_read_local` and TZ for `name`.
 struct JobZone {
   std::optional<std::string> name;  ///< The latest value of TZ, if any run has had that variable.
   bool has_read_local = false;      ///< The job has read a time that names no zone.

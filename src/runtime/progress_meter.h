@@ -14,8 +14,9 @@ class ProgressMeter {
   /// Says how much of the work is done. `done` and `total` may have any unit, but the same one.
   struct Part {
     std::int64_t done = 0;
-    std::int64_t total = 0;                    ///< It is 0 if the total is not known.
-    std::optional<std::int64_t> backlog = {};  ///< The work that is waiting, if there is no end.
+    std::int64_t total = 0;  ///< It is 0 if the total is not known.
+    /// The work still waiting, for input that has no end.
+    std::optional<std::int64_t> backlog = {};
     std::optional<std::int64_t> matched = {};  ///< The number of records that filters have matched.
   };
   /// Reports the bytes and records so far. The call is cheap when nothing is shown.

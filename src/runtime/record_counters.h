@@ -27,11 +27,12 @@
 namespace spool {
 
 /// The engine reaches the counters through its EngineContext. The command calls begin() first and
-/// end() last, which makes them the active counters of the process in between.
+/// end() last. In between, this object is the process's "active" one, which the static functions
+/// use.
 ///
-/// One thread counts, and any thread may call totals(). A background thread answers SIGUSR1 and
-/// prints the tallies. A tally is the count of one Cause: the first such record gets a message of
-/// its own (with -v, each does), and the others are summed up at intervals of 5 to 300 seconds.
+/// One thread counts, and any thread may call totals(). A background thread prints the counts on
+/// SIGUSR1. To avoid a flood, only the first record of each Cause gets a message of its own (with
+/// -v, each does). The others go into a tally, which that thread prints every 5 to 300 seconds.
 class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
  public:
   /// Why a record was left out. The values index a table of texts.
@@ -48,7 +49,7 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   struct Totals {
     std::int64_t read = 0;       ///< The completed records. It does not include `pending`.
     std::int64_t written = 0;    ///< The records written, or with a program its results.
-    std::int64_t processed = 0;  ///< The records that a program has completed, except `dropped`.
+    std::int64_t processed = 0;  ///< The records that a program has completed, minus `dropped`.
     std::int64_t filtered = 0;
     std::int64_t skipped = 0;
     std::int64_t dead_lettered = 0;
@@ -98,16 +99,16 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
     Counter& written = options_.has_program ? results_ : copied_;
     written.add(records - written.get());
   }
-  /// Completes records for which a program has given so many `results`.
+  /// Completes `records` input records, from which a program has made `results` results.
   void process(std::int64_t records, std::int64_t results) {
     processed_.add(records);
     results_.add(results);
   }
-  /// Makes records that process() has counted count as filtered instead.
+  /// Moves records from `processed` to `filtered`, after --jq has given no result for them.
   void drop(std::int64_t records) { dropped_.add(records); }
   void filter(std::int64_t records = 1) { filtered_.add(records); }
   void dead_letter(std::int64_t records = 1) { dead_lettered_.add(records); }
-  /// Reports a dead letter or adds it to its tally. Only dead_letter() completes the record.
+  /// Prints the message about a dead letter, or adds it to the tally. Call dead_letter() as well.
   void report_dead_letter(Diagnostic what) {
     report_or_tally(Cause::kDeadLetter, 1, std::move(what.text), std::move(what.hints), false);
   }
@@ -118,15 +119,15 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   /// Completes a record as skipped, and reports it. `why` must name the record's position.
   [[nodiscard]] Result<void> skip(Cause cause, Error why);
   /// Counts the offsets [from, to) of a source partition as lost, and reports `message` unless it
-  /// is empty. If `from` lies in the partition's previous gap, only the offsets beyond it count.
+  /// is empty. If `from` lies in the partition's last lost range, the overlap is not counted again.
   [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
                                   const std::string& message);
   /// Counts damaged or missing offsets of a target as lost, once and without a message. It uses the
   /// active counters, and does nothing if there are none. Any thread may call it.
   [[nodiscard]] static Result<void> lose_stored(const std::string& partition, Offset from,
                                                 Offset to);
-  /// Counts and reports a file of which all or an unknown number of records will not be read.
-  /// `remedy` replaces the usual hint of the error under --strict.
+  /// Counts and reports an input file that is skipped entirely, or with an unknown number of its
+  /// records. `remedy` replaces the usual hint of the error under --strict.
   [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints remedy = {});
 
   [[nodiscard]] Totals totals() const;

@@ -2,8 +2,8 @@
 /// Remembers the last files that `produce --after` has deleted or moved, so that produce can warn
 /// if one arrives again with the same name and text.
 ///
-/// A checkpoint has them as words `removed=NAME,SIZE,CRC` in its `options` note, where older
-/// releases ignore them.
+/// The files are saved in the checkpoint's note that begins with `options`. Each is a word
+/// `removed=NAME,SIZE,CRC`, with the three fields of File. Older releases ignore these words.
 
 #include <cstdint>
 #include <deque>

@@ -1,15 +1,18 @@
 #pragma once
-/// Decides which diagnostics a command prints, so that a healthy job under cron is silent. It is
-/// the sink behind the console's Reporter.
+/// Decides which diagnostics a command prints, so that a healthy job under cron is silent. The
+/// console's Reporter passes every diagnostic here, and its Level decides:
 ///
-/// - Errors, warnings and answers are always printed, and details only with -v.
-/// - Events are printed unless -q is given.
-/// - Routine messages are printed on a terminal or with -v, unless -q is given.
-/// - Advice is printed like routine messages, and also in a job's first run. A text is printed
-/// once.
+/// - Errors, warnings and answers (lines that the user asked for) are always printed.
+/// - Events (unusual, but handled) are printed unless --quiet is given.
+/// - Routine messages (normal outcomes) are printed on a terminal or with -v, unless --quiet.
+/// - Advice (on how the command is written) is like a routine message, but a job's first run prints
+///   it even without a terminal. Repeats of the same advice are dropped. To bound the memory, the
+///   remembered texts are forgotten whenever there are 1,000.
+/// - Details are printed only with -v.
 ///
-/// A first run begins without a saved position and reads records. Most advice comes up before that
-/// is known, so it is held until then. If the run never reads a record, held advice is not printed.
+/// A first run is one that begins without a saved position and reads records. Most advice comes up
+/// before that is known, so advice that depends on it is held until note() decides. If the run
+/// never reads a record, the held advice is not printed.
 
 #include <cstdint>
 #include <functional>
@@ -41,8 +44,8 @@ class ReportPolicy final : public Reporter::Sink {
   void report(const Diagnostic& diagnostic) override;
   /// Returns whether a diagnostic of this level would be printed or held.
   [[nodiscard]] bool shows(Level level) const override;
-  /// Decides whether this is a first run, and prints or drops the held advice. Only the first fact
-  /// counts: kHasReadRecords makes it a first run, and kHasSavedPosition a later one.
+  /// Decides whether this is a first run. kHasReadRecords makes it one, and prints the held advice.
+  /// kHasSavedPosition makes it a later run, and drops that advice. Only the first call counts.
   void note(JobFact fact) override;
 
  private:

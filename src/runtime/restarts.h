@@ -22,14 +22,14 @@
 namespace spool {
 
 /// The command calls run() with a function that makes one attempt. An attempt that meets an error
-/// offers it to absorb() or absorb_refusal(), and returns status::kOk if one of them accepts it.
-/// This object outlives the attempts, and so carries what one has learnt to the next.
+/// passes it to absorb() or absorb_refusal(). If either returns true, the attempt returns
+/// status::kOk, and run() starts the next. This object also carries state between the attempts.
 ///
 /// Any thread may use reporter() and begin_outage(). The rest is for one thread.
 class Restarts {
  public:
-  /// `follows` stands for -f. `activity` is a word such as "loading", for the message "loading
-  /// again after 5s".
+  /// `follows` stands for --follow (-f). `activity` is a word such as "loading", for the message
+  /// "loading again after 5s".
   Restarts(const EngineContext& engine, bool follows, std::string activity)
       : reporter_(engine.reporter),
         strict_(engine.counters->strict()),
@@ -37,19 +37,20 @@ class Restarts {
         timeout_ms_(engine.timeout_ms),
         activity_(std::move(activity)) {}
 
-  /// Calls `attempt` until it returns a failure status or asks for no further attempt, or until a
-  /// signal arrives. Returns the last attempt's exit status. After absorb() it first calls
-  /// `waiting` and pauses, with a backoff from 100 ms to 5 seconds.
+  /// Calls `attempt`, and repeats it while it returns status::kOk and has asked for another
+  /// attempt. A signal ends the loop. Returns the last attempt's exit status. If absorb() has asked
+  /// for a pause, run() first calls `waiting`, and then sleeps with a backoff from 100 ms to 5
+  /// seconds.
   [[nodiscard]] int run(const std::function<int()>& attempt,
                         const std::function<void()>& waiting = {});
 
-  /// Asks for another attempt if that can cure the error. Returns true if it has, and the caller
-  /// must then not report the error.
+  /// Asks for another attempt, after a pause, if that can cure the error. Returns true if so, and
+  /// the caller must then not report the error.
   ///
-  /// Only a command with -f waits for the end of an outage, and at most for --timeout. Without -f,
-  /// only errors that a new epoch cures are absorbed, up to eight in a row. A checkpoint that was
-  /// moved back (Cause::kRewound) always gets another attempt, without a pause. A timeout on the
-  /// resume file's lock never does, nor does an offset out of range under --strict.
+  /// - An error that waiting cures, such as an unreachable broker: only with -f, up to --timeout.
+  /// - An error that a new epoch cures, such as fencing: without -f, up to eight times in a row.
+  /// - A checkpoint that was moved back (Cause::kRewound): always, and without a pause.
+  /// - A timeout on the resume file's lock, or an offset out of range under --strict: never.
   [[nodiscard]] bool absorb(const Error& error);
   /// Asks for another attempt if the error is a broker's refusal of a record. A transaction cannot
   /// be committed with that record, so the next attempt must stop before it or leave it out.
@@ -66,9 +67,9 @@ class Restarts {
   [[nodiscard]] bool wanted() const { return next_ != Next::kExit; }
   /// Ends an outage and resets the backoff. Call it when records were stored, or none are left.
   void on_working();
-  /// Adjusts the options for the next attempt by what earlier ones have learnt. After on_working()
-  /// it clears --resend-doubtful and --skip-doubtful, because the user meant them for the state at
-  /// the start, and not for later failures.
+  /// Updates the options for the next attempt: sets the timeout, and whether to find out which
+  /// record a broker refuses. Once on_working() has been called, it also clears --resend-doubtful
+  /// and --skip-doubtful. The user meant those for the state at the start, not for later failures.
   void prepare(std::optional<ResumeOptions>& resume) const {
     if (resume) resume->timeout_ms = timeout_ms_;
     if (resume) resume->traces_refusal = traces_refusal_;
@@ -81,14 +82,15 @@ class Restarts {
   /// needs this, because it may store results that an earlier run has left.
   [[nodiscard]] Result<void> count_stored_by(Producer& producer, RecordCounters& counters,
                                              const std::function<Result<void>()>& work);
-  /// The producer's count includes dead letters, so count_stored() must subtract them.
+  /// Set this if the producer's count includes dead letters. count_stored() then subtracts them.
   bool dead_letters_in_target = false;
   [[nodiscard]] bool follows() const { return follows_; }
   /// Begins an outage and reports `message` as an event, unless an outage is under way.
   void begin_outage(const std::string& message);
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
-  /// Returns a reporter that drops texts which it has reported before, in any attempt. It repeats
-  /// details and answers, and warnings once an outage has ended. It must not outlive this object.
+  /// Returns a reporter that drops repeated texts, so that each attempt does not print them again.
+  /// Level::kDetail and Level::kAnswer always pass. A warning may appear again after an outage has
+  /// ended, and any text after 10,000 are remembered. The reporter must not outlive this object.
   [[nodiscard]] Reporter reporter();
 
  private:

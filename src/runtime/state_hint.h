@@ -19,9 +19,9 @@ namespace spool {
       state);
 }
 
-/// Returns the hint that starts the job afresh. It resets the group on its `input` topic, because
-/// an empty state is right only at the start of every partition, and then deletes the state. The
-/// reset comes first, because it is refused while the job runs.
+/// Returns a hint with two commands that start the job afresh. The first resets the group to the
+/// start of its `input` topic, the only position at which an empty state is right. The second
+/// deletes the state. The reset comes first because it fails while the job is still running.
 [[nodiscard]] inline std::string rebuild_state_hint(std::string_view group, std::string_view input,
                                                     std::string_view state) {
   return fmt::format(

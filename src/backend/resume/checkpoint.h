@@ -35,7 +35,7 @@ struct Witness {
   bool operator==(const Witness&) const = default;
 };
 
-/// Begins a note of produce, which has the number of a file that must be read again from its start.
+/// Begins a note such as "resend 3", which makes produce read file number 3 again from its start.
 inline constexpr std::string_view kResendNote = "resend ";
 /// The first word in the notes of a job with --cursor-from.
 inline constexpr std::string_view kCursorNote = "cursor";
@@ -48,11 +48,12 @@ struct InputProgress {
   struct Source {
     TopicPartition at;
     std::optional<Uuid> id;  ///< The source's topic ID, if it is known.
-    /// In a directory, the source's batches have this producer ID; see UncheckpointedTail.
+    /// In a directory, this producer ID labels the source's batches, so that a rerun can find them.
     std::int64_t producer_id = 0;
     Offset next;                       ///< Everything below this offset is in the target.
     std::optional<Witness> last = {};  ///< A record that was read from the source.
-    /// This is not a real source. It numbers a program's results in a directory, and has no topic.
+    /// Marks a pseudo-source without a topic, whose offsets number a program's results in a
+    /// directory.
     bool is_results = false;
     bool operator==(const Source&) const = default;
   };
@@ -64,8 +65,8 @@ struct InputProgress {
   };
   /// The progress of the user's program, in a run that has not ended at a checkpoint.
   struct Program {
-    /// The last record whose results are stored, by its source's index in `sources`. A source has
-    /// an entry only if its `next` is not beyond that record.
+    /// For each source, the last input record whose results are stored. The key is an index into
+    /// `sources`. The entry is left out once Source::next has passed that record.
     std::map<std::int32_t, Witness> processed;
     /// A text for each source, like the metadata that a group commits with an offset.
     std::map<TopicPartition, std::string> metadata;
@@ -76,8 +77,8 @@ struct InputProgress {
   SharedList<Source> sources;
   std::optional<Program> program;
   Notes notes;  ///< Lines of printable ASCII, in which the command saves its own state.
-  /// The run has done all that it was asked for, so the next one may choose partitions anew.
-  /// The file shows this only through TargetProgress::unfinished().
+  /// The run has done all that it was asked for, so the next one may choose partitions anew. This
+  /// field is not saved; the file shows it only through TargetProgress::unfinished().
   bool ended = false;
 
   [[nodiscard]] const Source& source(std::int32_t number) const {
@@ -105,8 +106,9 @@ struct TargetProgress {
   };
   std::map<std::string, Target> targets;  ///< The key is the topic's name.
   std::map<TopicPartition, End> ends;
-  /// The ends of a run that was interrupted in a directory, before the job moved to a cluster. They
-  /// are kept until a checkpoint covers the records that this run stored beyond them.
+  /// Set if a run was interrupted in a directory, and the job then moved to a cluster. These are
+  /// the ends in that run's checkpoint. They are kept until a new checkpoint covers the records
+  /// that the interrupted run stored beyond them.
   std::map<TopicPartition, Offset> unsaved;
   std::int64_t count = 0;  ///< The number of records that all runs stored below the ends.
 
@@ -142,7 +144,7 @@ struct ResumeState {
   /// The producer that sent the transaction of `pending`, or else the last transaction, or -1.
   std::int64_t producer_id = -1;
   std::int16_t producer_epoch = -1;
-  /// The number of committed transactions. It is set only if each has an epoch of its own.
+  /// The number of committed transactions. It is set only if each has its own producer epoch.
   std::optional<std::int64_t> commits;
   /// The checkpoint that replaces `done` if the transaction was committed. It is saved before the
   /// commit is sent, so after a kill the next run must find out which of the two holds.
@@ -151,9 +153,9 @@ struct ResumeState {
 
 /// How the checkpoint of another resume file compares with a job that is about to start.
 enum class JobOverlap : std::uint8_t {
-  kOtherInput,   ///< It has stored none of that job's input.
-  kSameInput,    ///< It has stored some of that job's input.
-  kSameOptions,  ///< It has done so with the same options, apart from the program.
+  kOtherInput,   ///< The other file's job has stored none of the new job's input.
+  kSameInput,    ///< The other file's job has stored some of the new job's input.
+  kSameOptions,  ///< As kSameInput, and the options match too, apart from the program.
 };
 
 /// Returns "replay" or "produce job", for messages.
@@ -162,10 +164,9 @@ enum class JobOverlap : std::uint8_t {
 /// was saved, it also sets `saved` to `id`.
 [[nodiscard]] bool matches_saved_id(std::optional<Uuid>& saved, const std::optional<Uuid>& id);
 
-/// Returns the text of a resume file, with its checksum. It has the given `advised` and `facts`,
-/// and not those of `state`. With a `base`, the text is an update. That must be appended to a file
-/// which begins with the checkpoint `base`, because it omits the sources and notes that are the
-/// same there.
+/// Returns the text of a resume file, with its checksum. The arguments `advised` and `facts` are
+/// used in place of the fields of `state`. With a `base`, the text is only an update, which omits
+/// the sources and notes that equal those of `base`. Append it to a file that begins with `base`.
 [[nodiscard]] std::string format_resume_state(const ResumeState& state,
                                               const InputProgress* base = nullptr,
                                               std::set<std::string> advised = {},

@@ -1,12 +1,13 @@
 #pragma once
 /// Decides where a `produce --resume` or `replay --resume` continues if its resume file is missing.
-/// The target may have copies of checkpoints (see checkpoint_copies.h). JobFinder collects them,
-/// this code chooses without any I/O, and choice_actions.h carries out the choice.
+/// The target may have copies of that file: as files in its log directory, or as records that the
+/// nodes of a cluster have saved in a topic. The caller collects the copies, this code chooses
+/// without any I/O, and choice_actions.h carries out the choice.
 ///
-/// Invariant: a job never starts from the beginning in silence if its directory or cluster has a
-/// checkpoint for it that was restored from a backup, or was last saved by another directory. Nor
-/// does it if a duplicate job has stored its input. A duplicate job has the same target, options
-/// and name of its resume file, but keeps that file in another folder.
+/// Invariant: a job never starts from the beginning without a warning if
+/// - the target has a checkpoint for the job that was restored from a backup,
+/// - the job's checkpoint was last saved by another log directory, or
+/// - a duplicate job (the same job with its resume file in another folder) has stored its input.
 
 #include <set>
 #include <string>
@@ -36,19 +37,21 @@ struct CheckpointSearch {
 };
 
 struct CheckpointChoice {
-  /// Only kUseOffer and kTakeOver continue a job. The actions named kStart... start from the
-  /// beginning, with a warning except for kStart. The others refuse to start.
+  /// Each comment gives the situation that leads to the action. The two that continue a job from a
+  /// copy are kUseOffer and kTakeOver. The actions named kStart... start from the beginning, and
+  /// all but kStart warn. The others refuse to start.
   enum class Action : std::uint8_t {
     kUseOffer,  ///< This directory has the job's checkpoint from a restored backup.
-    /// The job has never run, or this directory ran it last and it stored none of this input.
+    /// The job is new. Or it last ran in this directory, but stored none of the present input.
     kStart,
     kTakeOver,     ///< One lost node has saved the job's checkpoint.
     kStartBeside,  ///< A running node has a separate job with the same path.
     kStartAgain,   ///< The job's resume file was deleted, and it had stored the same input.
-    /// A duplicate job exists, but has another program or a cursor, has lost its resume file, or is
-    /// on another running node.
+    /// A duplicate job exists, but cannot be continued: it has another program, uses --cursor-from,
+    /// has lost its resume file, or is on another running node.
     kStartBesideDuplicateJob,
-    kNoQuorum,  ///< Another node has saved the job, and this one cannot tell if it still runs.
+    /// Another node has saved the job, and without a quorum that node's state is unknown.
+    kNoQuorum,
     kOfferElsewhere,  ///< A running node has the job's checkpoint from a restored backup.
     kSeveralLost,     ///< Several lost nodes had a job with this path.
     kTakenOver,       ///< A running node has taken the job over from this one.
@@ -58,14 +61,13 @@ struct CheckpointChoice {
   Action action = Action::kStart;
   /// The copies that the action is about. They point into the CheckpointSearch.
   std::vector<const CheckpointCopy*> copies = {};
-  /// The restored checkpoints under other paths. A job that starts from the beginning warns of
-  /// them.
+  /// Restored checkpoints with other resume paths, to warn of if the job starts from the beginning.
   std::vector<const CheckpointCopy*> unused = {};
 };
 
-/// Considers only the latest_copies(). Among those with the job's own path, an offer comes first,
-/// then this directory's own copies, and then those of other nodes. Duplicate jobs matter only if
-/// no copy has the job's path.
+/// Chooses the action, ignoring copies that newer ones have replaced. Among the copies with the
+/// job's own path, an offer comes first, then this directory's own copies, and then those of other
+/// nodes. Duplicate jobs matter only if no copy has the job's path.
 [[nodiscard]] CheckpointChoice choose_checkpoint(const CheckpointSearch& search);
 
 }  // namespace spool

@@ -17,7 +17,7 @@ struct CheckpointCopy {
   enum class Place : std::uint8_t {
     kOffer,   ///< A file that a restore has put in the directory, for the job's next start.
     kMirror,  ///< A file in the directory that the job keeps up to date; see JobMirror.
-    kRecord   ///< A record in kJobsTopic, where a job on a cluster's node saves its copy.
+    kRecord   ///< A record in the topic __spool_jobs, saved by a job on a cluster's node.
   };
   Place place = Place::kMirror;
   std::int64_t job = 0;  ///< The job's ID.
@@ -30,8 +30,8 @@ struct CheckpointCopy {
   std::int64_t stored = 0;  ///< The number of stored records, with those of a pending checkpoint.
   std::set<SavedFact> facts = {};
   bool has_cursor = false;  ///< The job has --cursor-from.
-  // The last three compare the copy with a job whose resume file is missing. JobFinder sets them if
-  // both resume files have the same name, in whatever folder.
+  // The last three compare the copy with a starting job whose resume file is missing. They are set
+  // only if both resume files have the same name, in whatever folder.
   JobOverlap overlap = JobOverlap::kOtherInput;
   bool has_same_program = false;
   bool was_file_deleted = false;  ///< The copy's resume file is missing or empty on this machine.
@@ -43,18 +43,21 @@ struct CheckpointCopy {
 
   /// Returns whether the copy comes from a backup, and no job has saved it since.
   [[nodiscard]] bool is_restored() const { return file.taken.has_value(); }
-  /// Returns whether this is a kRecord that a later run of the job of `earlier` has saved. That is
-  /// so if the job has since moved to a cluster or stored more records, or if `earlier` is
-  /// restored. A restored copy continues nothing.
+  /// Returns whether this copy is a later state of the same job as `earlier`. This copy must be a
+  /// kRecord that is not restored, and one of these must hold:
+  /// - The job has moved to a cluster since `earlier`.
+  /// - The job has stored more records since `earlier`.
+  /// - `earlier` is restored.
   [[nodiscard]] bool continues(const CheckpointCopy& earlier) const;
 };
 
 /// Returns the copies that no other has replaced, in their given order. `node_directory` is the
 /// directory's ID, or nullopt if it is standalone.
 ///
-/// A copy is replaced by one that continues() it, unless it is an offer in a standalone directory.
-/// A record is also replaced by a mirror or an offer of the same job. One with the same path and
-/// target is enough, if this node saved the record or the directory is standalone.
+/// - A copy is replaced by one that continues() it. Offers in a standalone directory are exempt.
+/// - A kRecord is replaced by a mirror or an offer with the same job ID.
+/// - A kRecord is also replaced by a mirror or an offer with the same path and target, if this node
+///   saved the record or the directory is standalone.
 [[nodiscard]] std::vector<const CheckpointCopy*> latest_copies(
     const std::vector<CheckpointCopy>& copies, const std::optional<Uuid>& node_directory);
 

@@ -1,19 +1,20 @@
 #pragma once
 /// Carries out what choose_checkpoint() has decided for a job whose --resume file is missing: it
-/// adopts a checkpoint, warns, or refuses to start. JobFinder calls these functions.
+/// adopts a checkpoint, warns, or refuses to start.
 
 #include "backend/resume/checkpoint_choice.h"
 #include "backend/resume/resume_file.h"
 
 namespace spool {
 
-/// Carries out any action but kUseOffer, which the caller handles. Returns true if the file has
-/// adopted a lost node's checkpoint, and must be opened again. Returns false if the job starts from
-/// the beginning. A refusal fails with Errc::kConflict, unless --resend-doubtful overrides it.
+/// Carries out any action but kUseOffer, which the caller handles. Returns true if `file` now has
+/// the checkpoint of a lost node, and must be opened again. Returns false if the job starts from
+/// the beginning. If the choice is not to start, it fails with Errc::kConflict, unless
+/// --resend-doubtful overrides that.
 [[nodiscard]] Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file);
 
-/// Warns of each restored checkpoint in `choice.unused`. Call it for a job that starts from the
-/// beginning, since it may be the same job under another path.
+/// Warns of each restored checkpoint in `choice.unused`. Call it when a job starts from the
+/// beginning, because such a checkpoint may be this job's own, saved under another path.
 void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& file);
 
 /// Returns a hint for a resume file that exists, but does not match its target. The hint says where

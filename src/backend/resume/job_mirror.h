@@ -3,10 +3,10 @@
 /// backup of that directory includes the job's checkpoint. A program's sealed results, which are
 /// complete and wait in a file to be stored, are mirrored too. ResumeFile calls it for each save.
 ///
-/// Each change is mirrored before the job acts on it. So at any moment, the logs and the mirror are
-/// what a kill could have left, and a run can continue from a snapshot of them. Little is synced,
-/// because each start writes the mirror anew. A failure does not stop the job: the first one is
-/// reported, and each removes the copy that would be out of date.
+/// Each change is mirrored before the job acts on it. So a snapshot of the logs and the mirror
+/// looks like the state after a kill, and a run can continue from it. The mirror is rarely synced,
+/// because each start writes it anew. A failed write does not stop the job, but removes the
+/// outdated copy. Only the first failure is reported.
 
 #include <atomic>
 
@@ -27,14 +27,14 @@ class JobMirror {
  public:
   JobMirror(const LogEnv& env, ResumeFile& file);
 
-  /// Removes the copies of earlier jobs with the same path and target. It acts once, and only for a
-  /// job that is new or has --resend-doubtful or --skip-doubtful. Call it before the resume file is
-  /// replaced.
+  /// Removes the copies that earlier jobs with the same path and target have left. Call it before
+  /// the resume file is replaced. Only the first call acts, and only if this job is new or has
+  /// --resend-doubtful or --skip-doubtful.
   void remove_predecessors(const ResumeState& state);
   /// Replaces the mirror atomically. `text` is the whole resume file, which holds `state`.
   void replace(const ResumeState& state, std::string_view text);
-  /// Returns false if the next save must use replace(): the mirror's header is out of date, or the
-  /// mirror was removed or changed, or its last write has failed and is worth trying again.
+  /// Returns whether the next save may use append(). It must use replace() if the mirror's header
+  /// is out of date, the mirror was removed or changed, or a failed write is worth trying again.
   [[nodiscard]] bool can_append(const ResumeState& state);
   /// Appends the update that was appended to the resume file. After a failure it does nothing.
   void append(std::string_view update);
@@ -42,8 +42,8 @@ class JobMirror {
   /// their source, so a run from an older checkpoint, as after a power cut, would store them again.
   void sync();
 
-  /// Mirrors the sealed results in the file `path`, as a hard link if possible, so that file must
-  /// never be written to again. If it is missing, the mirrored results are removed.
+  /// Mirrors the sealed results in the file `path`. The copy is a hard link if possible, so never
+  /// write to that file again. If `path` is missing, the mirrored results are removed.
   void share_results(Fs& fs, const std::string& path);
   void remove_results();
 

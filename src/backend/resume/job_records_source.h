@@ -1,7 +1,7 @@
 #pragma once
-/// The interface through which a starting job with --resume reads kJobsTopic, where the nodes of a
-/// cluster keep copies of resume files. JobFinder searches those for the job's checkpoint. One
-/// implementation reads the log directory, and another goes through the cluster of a node.
+/// The interface through which a starting job with --resume looks for its checkpoint in kJobsTopic
+/// (__spool_jobs), where the nodes of a cluster keep copies of resume files. One implementation
+/// reads that topic from the log directory, and another from the running cluster.
 
 #include "store/job_records.h"
 
@@ -25,7 +25,7 @@ struct FoundCheckpoint {
   bool adopted = false;  ///< The resume file has adopted a copy, and must be opened again.
   /// The offers (copies from a restored backup) that the caller must now remove.
   std::vector<JobFileName> spent = {};
-  /// The IDs under which this directory saved the job in kJobsTopic before. They are out of date.
+  /// The job IDs of outdated copies that this directory has saved in kJobsTopic for the same path.
   std::vector<std::int64_t> replaced = {};
 };
 

@@ -15,7 +15,7 @@ namespace spool {
 struct TargetFindings {
   /// What has become of the record at the offset `last`.
   enum class Record : std::uint8_t {
-    kUncompared,  ///< It has expired, was compacted, or may not be read.
+    kUncompared,  ///< It cannot be compared: it has expired, was compacted, or access is denied.
     kSame,
     kDifferent,
     kGone,  ///< It is missing from a log that should have it.
@@ -24,9 +24,12 @@ struct TargetFindings {
   };
   Offset reached;  ///< The log had reached this end offset at the checkpoint.
   Offset log_end;  ///< The log end offset now.
-  Offset last;     ///< The offset of the job's last record, or of the one that is gone, or else -1.
+  /// The offset of the record that `record` describes: the job's last one, or one that was found to
+  /// be gone. It is -1 if there is none.
+  Offset last;
   Record record = Record::kUncompared;
-  /// The lowest log end offset among the restores that the job has not seen.
+  /// If the topic was restored from backups since the job last checked it, the lowest log end
+  /// offset that those restores left.
   std::optional<Offset> restored_end = {};
   Epoch saved_epoch{-1};  ///< The leader epoch in the checkpoint, or -1.
   Epoch epoch{-1};        ///< The leader epoch now, or -1.
@@ -34,12 +37,13 @@ struct TargetFindings {
   std::optional<Offset> saved_epoch_end = {};
 };
 
-/// Returns the evidence of a loss, as a text that completes "T-0 reached offset N, but ...". It is
-/// empty if there is none.
+/// Returns a text that says why records must have been lost, or an empty text if nothing shows a
+/// loss. The text completes "T-0 reached offset N, but ...", as in "now ends at 40".
 ///
-/// A log that ends below `reached` has lost records. Otherwise `record` decides. Only if that is
-/// kUncompared does indirect evidence count: a restore or a truncation that ended the log at or
-/// below `last`, or a leader epoch that went back.
+/// 1. A log that ends below `reached` has lost records.
+/// 2. Otherwise `record` decides: kSame means no loss, and kDifferent, kGone or kAborted a loss.
+/// 3. With kUncompared, there is a loss if `restored_end` or `saved_epoch_end` is at or below
+///    `last`, or if the leader epoch went back.
 [[nodiscard]] std::string loss_verdict(const TargetFindings& found);
 
 }  // namespace spool

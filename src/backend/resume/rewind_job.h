@@ -2,9 +2,10 @@
 /// Implements --resend-doubtful for a target that has lost records: it moves the job's checkpoint
 /// back, so that the next attempt sends them again. The checks at the start of a run call it.
 ///
-/// A source that the loss concerns goes back to its first record, unless the target's remaining
-/// batches prove that it has everything before a later position. A file of produce either keeps its
-/// position or starts over, because the position of a record in its file is not known.
+/// Each source whose records may be lost goes back to its first record. It goes back less far if
+/// the target's remaining batches prove that the target has everything before a later position. A
+/// file of produce either keeps its position or starts over, because the byte position of an
+/// earlier record is not known.
 ///
 /// The moved checkpoint is saved before any record is sent again, so a run that is killed
 /// afterwards needs the option no more.
@@ -23,10 +24,9 @@ struct TargetLoss {
     kPartitions,  ///< The topic also has fewer partitions than before.
     kTopic,       ///< The topic is missing, or has another ID.
   };
-  /// What the topic still has of one source, as far as batches that are labelled with their source
-  /// show it (see UncheckpointedTail).
+  /// What the topic still has of one source, counting only batches whose label names that source.
   struct Remains {
-    /// For each target partition, the source offset after the last record that it has.
+    /// For each target partition, the source offset after the last record that is left there.
     std::map<PartitionId, Offset> next;
     std::int64_t records = 0;  ///< The number of the source's records in all partitions.
   };

@@ -1,8 +1,7 @@
 #pragma once
-/// A copy-on-write list, for the sources and notes of a --resume checkpoint. A checkpoint has a
-/// source and a note for each file, and is copied and compared several times for each commit, which
-/// changes only a few. So copies share their items in blocks of 64, and a comparison skips the
-/// blocks that both lists share.
+/// A copy-on-write list, for the sources and notes of a --resume checkpoint. These lists have an
+/// item for each input file. Each commit copies and compares them several times, but changes only a
+/// few items. So copies share their items in blocks of 64, and a comparison skips shared blocks.
 
 #include <algorithm>
 #include <array>
@@ -68,7 +67,7 @@ class SharedList {
     change(i) = std::move(item);
     return true;
   }
-  /// Appends an item, and returns a reference with the same limit as that of change().
+  /// Appends an item. As with change(), the reference must not be used once the list is copied.
   Item& push_back(Item item) {
     resize(size() + 1);
     return change(size_ - 1) = std::move(item);
@@ -102,7 +101,7 @@ class SharedList {
     }
     return std::min(i, size());
   }
-  /// Calls `visit` with each such index, in order.
+  /// Calls `visit`, in order, with each index at which `other` has a different item or none.
   void each_difference(const SharedList& other, const auto& visit) const {
     for (auto i = next_difference(other, 0); i < size(); i = next_difference(other, i + 1))
       visit(i);

@@ -2,8 +2,8 @@
 /// Answers two questions from the target's batches when a run with --resume starts. Was the
 /// transaction of an interrupted run committed? Does the target still have what the checkpoint saw?
 ///
-/// The job has written these batches to a directory. That may since have become part of a cluster,
-/// so they are read through an interface that has an implementation for each backend.
+/// The job wrote these batches to a log directory, which may since have become part of a cluster.
+/// So they are read through the interface StoredBatches, which each backend implements.
 
 #include <functional>
 #include <optional>
@@ -39,20 +39,20 @@ class StoredBatches {
   [[nodiscard]] virtual Result<void> end_abandoned() { return {}; }
 };
 
-/// Returns whether the transaction of the file's pending checkpoint, which must exist, was
-/// committed. Its marker in any partition of `targets` decides, and it waits up to 30 seconds for
-/// an open transaction to end. If there is no marker, --skip-doubtful means true and
-/// --resend-doubtful false. Without either option it then fails with Errc::kConflict.
+/// Returns whether the transaction of the file's pending checkpoint was committed. There must be a
+/// pending checkpoint. The transaction's marker in any partition of `targets` decides, and the call
+/// waits up to 30 seconds for an open transaction to end. If there is no marker, it returns true
+/// with --skip-doubtful and false with --resend-doubtful, or else fails with Errc::kConflict.
 [[nodiscard]] Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
                                          const std::vector<TopicInfo>& targets);
-/// Makes the file's pending checkpoint its current one if was_committed(), and otherwise drops it.
-/// It does nothing if there is none, and does not save the file.
+/// Settles the file's pending checkpoint, if it has one. The checkpoint becomes the current one if
+/// was_committed(), and is dropped otherwise. The file is not saved.
 [[nodiscard]] Result<void> resolve_commit_by_markers(StoredBatches& log, ResumeFile& file,
                                                      const std::vector<TopicInfo>& targets);
 
-/// Compares a partition with the `end` that a checkpoint has for it, by reading the last batch
-/// below that end and the witness. Returns the text of loss_verdict(), which is empty if nothing is
-/// lost. Damage at one of those offsets counts as a loss, and not as an error.
+/// Checks whether a partition has lost records since a checkpoint saved its `end`. Returns a text
+/// that describes the loss, such as "offset 41 is gone", or else an empty text. It reads the last
+/// batch below `end` and the witness's record. Damage at either counts as a loss, not as an error.
 [[nodiscard]] Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
                                                    PartitionId partition,
                                                    const StoredBatches::Bounds& bounds,

@@ -8,12 +8,12 @@
 /// It has records of one source only, its producer ID names that source, and its last sequence
 /// number is the source offset of its last record modulo 2^31.
 ///
-/// Where a job leaves out a refused record, the next one in that partition gets a batch of its own.
-/// Its source offset is thus known, so a rerun can tell the gap from a record that was edited
-/// since.
+/// When a job leaves out a refused record, the next record for that partition gets a batch of its
+/// own, whose label thus gives its exact source offset. From that, a rerun can tell that a record
+/// was left out, and not edited in the source since.
 ///
-/// One source for each batch costs time and space when a replay merges partitions. With mixed
-/// batches, however, a target that has lost its end could be repaired only from the start.
+/// One source for each batch costs time and space when a replay merges partitions. But if batches
+/// mixed sources, a target that has lost its last records could be repaired only from the start.
 
 #include <deque>
 #include <map>
@@ -50,13 +50,13 @@ class UncheckpointedTail {
   /// Returns the partitions that have grown since, which must be synced before the next checkpoint.
   ///
   /// Fails with Errc::kConflict if the topic has lost records, or has records of a later run than
-  /// the file knows, unless --skip-doubtful or --resend-doubtful accepts that. After a loss, the
-  /// latter option makes it return the error of rewind_job().
+  /// the resume file knows. --skip-doubtful or --resend-doubtful accepts both. With
+  /// --resend-doubtful, a loss moves the checkpoint back, and the error has Cause::kRewound.
   [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
-  /// Returns the IDs of the producers whose committed transactions that search has seen.
+  /// Returns and forgets the producer IDs of the committed transactions that add_target() has seen.
   [[nodiscard]] std::set<std::int64_t> take_committers() { return std::exchange(committers_, {}); }
-  /// Replaces add_target() for a job that has moved from a directory to a cluster. It searches what
-  /// follows TargetProgress::unsaved, and does not check for a loss.
+  /// Call this instead of add_target() if the job has moved from a directory to a cluster. It
+  /// searches for the tail that the last run in the directory left, and does not check for a loss.
   [[nodiscard]] Result<void> add_moved_target(const TopicInfo& topic);
   /// Fails with Errc::kConflict if a tail was found. A run with --transaction calls it, because the
   /// tail may be a part of a file, which no transaction can roll back.
@@ -80,8 +80,9 @@ class UncheckpointedTail {
   /// partition or else anywhere. Returns nullopt if none was found.
   [[nodiscard]] std::optional<Offset> last_stored(std::int32_t source, const std::string& topic,
                                                   std::optional<PartitionId> partition) const;
-  /// Returns what an earlier run did with the record, as far as the tail shows. Unlike is_stored(),
-  /// it does not use up the stored record, and a difference is not an error.
+  /// Returns whether an earlier run stored the record, left it out, or may have stored another in
+  /// its place, as far as the tail shows. Unlike is_stored(), it does not mark the stored record as
+  /// matched, and a difference is not an error.
   [[nodiscard]] Result<EarlierFate> fate_of(const TopicInfo& topic, PartitionId partition,
                                             const ProducerRecord& record);
   /// Reports that this run will not send the record. If an earlier run stored a record with its
@@ -92,8 +93,9 @@ class UncheckpointedTail {
   /// order, and only if may_be_stored(). It compares checksums of the key and value, but trusts the
   /// labels alone where retention or compaction has removed a part of the tail.
   ///
-  /// Fails with Errc::kConflict if another record was stored in its place. With --skip-doubtful it
-  /// drops the rest of that source's tail instead, and with --resend-doubtful none of it.
+  /// Fails with Errc::kConflict if another record was stored in its place. With --skip-doubtful,
+  /// the rest of that source's tail then counts as stored. With --resend-doubtful, it is sent
+  /// again.
   [[nodiscard]] Result<bool> is_stored(const TopicInfo& topic, PartitionId partition,
                                        const ProducerRecord& record);
 
@@ -109,7 +111,7 @@ class UncheckpointedTail {
   void set_end(const TopicPartition& at, Offset end) { partitions_[at].end = {end}; }
   /// Returns the number of records that all runs have stored, including the tail.
   [[nodiscard]] std::int64_t count() const { return count_; }
-  /// Makes ResumeFile::target() fit a checkpoint of `input`. Call it when no batch is open. A
+  /// Updates ResumeFile::target() for a checkpoint of `input`. Call it when no batch is open. A
   /// partition keeps its old end while it has found records that `input` does not cover, so that
   /// the next run finds them again.
   void update_target(const InputProgress& input);

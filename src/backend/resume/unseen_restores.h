@@ -2,9 +2,10 @@
 /// Finds the restores of a topic from a backup that have happened since a job with --resume last
 /// checked that topic. They reveal a loss even if the job's witness has expired or was compacted.
 ///
-/// A job remembers each restore before it stores or reads anything after it. So if its checkpoint
-/// has a record at or beyond the end of an unseen restore, that record was lost, unless a
-/// comparison shows that it is still there.
+/// A job saves the ID of each restore before it stores or reads anything after that restore. A
+/// restore whose ID is not saved is "unseen", and so happened after the checkpoint. If it ended the
+/// log at offset 100, the job's record at 100 or beyond is lost, unless a comparison finds it
+/// there.
 
 #include "backend/resume/resume_file.h"
 #include "store/restores.h"
@@ -14,15 +15,16 @@ namespace spool {
 class UnseenRestores {
  public:
   UnseenRestores() = default;
-  /// Keeps those of a topic's restores that `file` does not remember.
+  /// Selects the unseen restores from `all`, the topic's whole history of restores.
   UnseenRestores(ResumeFile& file, Restores all);
 
   [[nodiscard]] bool empty() const { return unseen_.empty(); }
   /// Returns the lowest log end offset that an unseen restore gave the partition, or nullopt if
   /// there is no such restore. A restore that does not list the partition left it at 0.
   [[nodiscard]] std::optional<Offset> end_of(PartitionId partition) const;
-  /// Returns the evidence that a restore has lost the record at `offset`, or an empty text. Use it
-  /// for a record that can no longer be compared with its witness.
+  /// Returns a text such as "was restored from a backup that ends at 100" if an unseen restore has
+  /// lost the record at `offset`, or else an empty text. Use it for a record that can no longer be
+  /// compared with its witness.
   [[nodiscard]] std::string loss_of(PartitionId partition, Offset offset) const;
   /// Makes the file remember these restores from its next save on. Call it once every partition has
   /// been checked.

@@ -1,7 +1,8 @@
 #pragma once
-/// Speeds up --grep in consume. Every match must contain one of a few literal strings, which
-/// RecordFilter::required() returns. One search for them through the bytes of a batch rules out
-/// all values before the next occurrence, so the regular expression need not run on those.
+/// Speeds up --grep in consume by ruling out values without running the regular expression. A
+/// pattern often needs a literal string: a match of `error.*[0-9]` must contain "error". One search
+/// for such literals through the bytes of a batch rules out every value before the next occurrence.
+/// RecordFilter::required() supplies the literals.
 
 #include <algorithm>
 #include <cstdint>

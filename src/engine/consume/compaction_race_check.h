@@ -1,8 +1,9 @@
 #pragma once
 /// Warns when `spool consume` or `spool replay` may have missed keys of a compacted topic.
 ///
-/// Without -f, a reader stops where the log ended when it began. If a key is updated beyond that
-/// end, and compaction removes its old record before the reader gets there, the key is missed.
+/// Without --follow, a reader stops at the log end that it saw when it began, say offset 100.
+/// Suppose that a key at offset 90 is updated at offset 105. If compaction removes offset 90 before
+/// the reader gets there, the reader sees neither record of the key.
 
 #include <string>
 #include <vector>
@@ -13,13 +14,14 @@
 
 namespace spool {
 
-/// Returns a warning for each topic in which compaction may have removed keys that way. The readers
-/// began at `began_ms` of the steady clock, and have reached the log ends in `ends`.
+/// Returns a warning for each topic in which the readers may have missed keys. They began at
+/// `began_ms` of the steady clock, and stopped at the log ends in `ends`. A topic that cannot be
+/// inspected gets no warning.
 ///
-/// In a directory, a compacted topic is at risk if a segment starts beyond one of those ends. On a
-/// cluster it is at risk if it has grown, unless min.compaction.lag.ms is longer than the read, or
-/// the broker shows that the new records cannot be cleaned yet. If the broker cannot tell, the
-/// warning is only advice. A topic that cannot be inspected gets no message.
+/// In a log directory, a compacted topic is at risk if a segment starts beyond one of `ends`. On a
+/// cluster, a compacted topic is at risk if it has grown. Two things rule that risk out: a
+/// min.compaction.lag.ms longer than the read took, or a broker that shows that the new records
+/// cannot be compacted yet. If the broker cannot tell, the message has Level::kAdvice.
 [[nodiscard]] std::vector<Diagnostic> compacted_meanwhile(Backend& backend, Consumer& consumer,
                                                           const PartitionOffsets& ends,
                                                           std::int64_t began_ms);
@@ -28,11 +30,11 @@ namespace spool {
 /// call warn() once all of them have reached their ends.
 class CompactionRaceCheck {
  public:
-  /// Remembers the range of a reader that has not begun. Ignores one that follows the log or has an
-  /// empty range. A partition whose range ends before its log is not checked.
+  /// Remembers the range of a reader that has not begun. Ignores a reader that follows the log or
+  /// has an empty range. A range that stops short of the log end, as with --until, gets no warning.
   void add(const PartitionReader& reader);
-  /// Prints the warnings. If the record counters have a record for every offset of the ranges,
-  /// nothing was removed, and the source is not asked.
+  /// Prints the warnings. Skips the check if `counters` show as many records as the ranges have
+  /// offsets, because compaction has then removed nothing.
   void warn(Backend& backend, Consumer& consumer, const RecordCounters& counters) const;
 
  private:

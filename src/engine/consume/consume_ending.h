@@ -22,15 +22,16 @@ struct ConsumeEnding {
 };
 
 struct FinalCommit {
-  /// This says how much --commit end commits: all written records after a clean run, those that
-  /// the downstream process has read after an interruption, and only revoked partitions after a
-  /// failure. The other commit rules ignore it.
+  /// Says how much `--commit end` commits. The other values of --commit ignore it.
+  /// - kPrinted, after a clean run: all records that were written to stdout.
+  /// - kTaken, after an interruption: the records that the downstream process has read.
+  /// - kGivenUp, after a failure: only the partitions that a rebalance is taking away.
   Extent extent = Extent::kGivenUp;
-  /// The commit must first wait for the downstream process to read the output. That applies if
-  /// printed records are committed, but under --commit end only after an interruption.
+  /// The commit must first wait for the downstream process to read the output. This is true for
+  /// `--commit written`, and for `--commit end` after an interruption.
   bool drains_pipe = false;
-  bool interrupted =
-      false;  ///< A signal or a closed stdout ended the run, and nothing else failed.
+  /// A signal or a closed stdout ended the run, and nothing else failed.
+  bool interrupted = false;
 };
 [[nodiscard]] FinalCommit plan_final_commit(const ConsumeEnding& end, const GroupOptions& group);
 
@@ -46,12 +47,13 @@ enum class ConsumeExit : std::uint8_t {
   kLeaveFailed,  ///< Report the error of `left_group`.
 };
 /// Returns the exit for the first problem in this order: an error of `done` or `committed`, a
-/// closed stdout, a signal, a failed write, unread records, and a failure to leave the group. In a
-/// run that commits nothing, a signal comes before a closed stdout.
+/// closed stdout, a signal, a failed write, unread records, and a failure to leave the group.
+/// Without a group or --offsets-file, a signal comes before a closed stdout.
 ///
-/// If the final commit has succeeded, two errors are silent. One is EPIPE, unless a connection to a
-/// broker had it. The other is a cancellation by a signal, unless a program has failed or there is
-/// --ack-fd.
+/// If the final commit has succeeded, two errors of `done` are not reported:
+/// - EPIPE gives kBrokenPipe, unless it came from a connection to a broker.
+/// - A cancellation by a signal gives kSignal. It is still reported if the user's program has
+///   failed or acknowledges records through --ack-fd, since work may then be uncommitted.
 [[nodiscard]] ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group);
 
 /// Returns the error of `done`, or else of `committed`. One of them must have failed. With --to, a

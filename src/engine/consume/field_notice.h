@@ -1,11 +1,15 @@
 #pragma once
-/// Decides when produce, replay or `consume --to` gives the notice about absent fields. The notice
-/// names fields that --where, --jq, --key-from or --timestamp-from use but that no record has had,
-/// which usually means a typing error. JsonQuery collects those fields and prints the notice.
+/// Decides when produce, replay or `consume --to` prints the notice about absent fields. The notice
+/// names each field that an expression uses but that no record has had, such as the typing error in
+/// `--where .staus`. The expressions are those of --where, --jq, --key-from and --timestamp-from.
+/// JsonQuery collects the absent fields and prints the notice.
 ///
-/// An attended run always gets the notice. An unattended job that saves its position gets it only
-/// in the first run that reads records with these expressions. That run saves their hash, in the
-/// resume file or in the metadata of its commits. Any other run gets it only if no result has data.
+/// Whether a run gets the notice depends on how it is run:
+/// - An attended run, such as one on a terminal, always gets it.
+/// - An unattended job that saves its position gets it in the first run that reads records with
+///   these expressions. To tell later runs, that run saves a hash of the expressions in its resume
+///   file or in the metadata of its commits.
+/// - An unattended run that saves no position gets it only if none of its results has data.
 
 #include <cstdint>
 #include <set>
@@ -22,8 +26,8 @@ struct GroupOptions;
 class FieldNotice {
  public:
   struct Options {
-    bool is_attended =
-        false;  ///< This is a dry run, or it shows routine messages, as on a terminal.
+    /// This is a dry run, or it shows routine messages, as on a terminal.
+    bool is_attended = false;
     bool saves_position = false;         ///< The job has --resume or a group.
     bool follows = false;                ///< The command has -f.
     JsonQuery::Job::RedoHint redo_hint;  ///< Returns a hint on how to process the records again.
@@ -31,19 +35,21 @@ class FieldNotice {
   /// Makes the queries collect their absent fields. Construct it before the first record.
   FieldNotice(std::vector<JsonQuery> queries, Options options);
 
-  /// Receives the hash that an earlier run has saved. A hash of other expressions is ignored, and
-  /// so is any hash once this run has read a record.
+  /// Takes the hash that an earlier run has saved. If that is the hash of these expressions, an
+  /// unattended run gets no notice. Does nothing once this run has read a record.
   void remember_saved_hash(std::string_view hash);
   /// Returns the hash of the expressions, or an empty string until this run or an earlier one has
   /// read a record with them.
   [[nodiscard]] std::string hash_to_save() const;
-  /// Does the work of the last two functions for a resume file, whose `keys` name the advice that
-  /// the job has been given. The new hash replaces that of any other expressions.
+  /// Does the work of remember_saved_hash() and hash_to_save() for a resume file. `keys` is the
+  /// file's list of messages that the job has already printed. Looks for the hash there, and adds
+  /// it once a record has been read. The hash of any other expressions is then removed.
   void update_advised(std::set<std::string>& keys);
   /// Returns whether an earlier run has read records with these expressions.
   [[nodiscard]] bool is_known() const { return is_known_; }
 
-  /// Returns a bit for each field or pattern that the expressions need, for FieldEvidence::needed.
+  /// Returns a mask with one bit for each field or pattern that the expressions need. The caller
+  /// stores it in FieldEvidence::needed, to compare it with what the records have had.
   [[nodiscard]] std::uint64_t needed() const { return job_->needed; }
   /// Returns whether an expression needs an environment variable that is not set.
   [[nodiscard]] bool lacks_variable() const { return job_->lacks_variable; }
@@ -59,7 +65,7 @@ class FieldNotice {
 };
 
 /// Marks the job as caught up in its health reports, and prints the notice if it is due. A command
-/// with -f calls this whenever it has done all the work that it knows of.
+/// with --follow calls this whenever it has processed all the input that it knows of.
 void on_caught_up(const GroupOptions& options);
 
 }  // namespace spool

@@ -11,7 +11,8 @@
 
 namespace spool {
 
-/// One --header filter. A record matches if it has a header of this name whose value fits the glob.
+/// One filter such as `--header 'type=order*'`. A record matches if it has a header called `name`
+/// whose value matches the shell pattern `glob`.
 struct HeaderFilter {
   std::string name;
   std::string glob;
@@ -22,23 +23,26 @@ struct FilterOptions {
   std::vector<std::string> key_globs;  ///< The key must match one of these patterns of --key.
   std::vector<HeaderFilter> headers;   ///< All of these must match.
   std::vector<std::string> greps;      ///< The value must match one of these patterns of --grep.
-  /// --grep-file adds these patterns to `greps`. An empty file alone matches no record.
+  /// The patterns of --grep-file, which count like `greps`. If the file is empty and there is no
+  /// --grep, no record matches.
   std::optional<std::vector<std::string>> listed_greps;
   // These three flags change only the meaning of the grep patterns, as in grep(1).
   bool ignore_case = false;
   bool fixed_strings = false;
   bool invert_match = false;
-  /// --during and --exact-times select the records whose timestamps lie in [not_before, before).
-  /// `before` then takes the place of ConsumeOptions::until, because timestamps may be unordered.
+  /// A record's timestamp must lie in [not_before, before). --during sets these, and so do --from
+  /// and --until with --exact-times. Reading does not stop at the first record after `before`,
+  /// because timestamps may be out of order.
   std::optional<TimestampMs> not_before;
   std::optional<TimestampMs> before;
-  /// This holds the times of --from and --until, which select by position in the log. It filters
-  /// nothing. If it is set, the user is told when unordered timestamps have changed the result.
+  /// The times of --from and --until when they only choose the offsets at which reading starts and
+  /// stops. They filter nothing, and are kept to warn if unordered timestamps change the result.
   std::optional<TimeRange> positional;
   /// With --last-per-key, tombstones pass --grep, --where and --header.
   bool last_per_key = false;
   std::vector<std::string> where;  ///< All of these expressions of --where must be true.
-  std::optional<JsonQuery> jq;     ///< This is --jq if its results are printed, and not stored.
+  /// The expression of --jq, if its results are printed rather than stored in a topic.
+  std::optional<JsonQuery> jq;
 };
 
 }  // namespace spool

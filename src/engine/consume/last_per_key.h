@@ -21,19 +21,24 @@ class LastPerKey {
   /// those without a key as skipped, which is an error under --strict.
   explicit LastPerKey(RecordCounters& counters) : counters_(counters) {}
 
-  /// Reads the ranges of one topic's partitions, at most to their last stable offsets. Leaves each
-  /// reader closed, with its start at the first record to print. A key whose newest record is a
-  /// tombstone is left out. Within a partition the highest offset is the newest, and between
-  /// partitions the greatest timestamp. Returns Errc::kCancelled after a signal.
+  /// Finds the newest record of each key in the readers' ranges, up to the last stable offsets.
+  /// `readers` are the partitions of one topic. Within a partition, the newest record has the
+  /// highest offset. Between partitions, it has the greatest timestamp. A key whose newest record
+  /// is a tombstone is left out. Leaves each reader closed, with its start at the first record to
+  /// print. Returns Errc::kCancelled after a signal.
   ///
-  /// Of `filter`, only the time range applies here, and --key if `raw_keys` says that keys need no
-  /// decoding. The other filters see only the newest record, so a key is omitted if that one fails.
+  /// scan() applies only the time range of `filter`, and also --key if `raw_keys` says that keys
+  /// need no decoding. The caller applies the other filters in the second read. So if a key's
+  /// newest record fails --grep, the key is omitted, even if an older record would pass.
   [[nodiscard]] Result<void> scan(const std::vector<PartitionReader*>& readers,
                                   const RecordFilter& filter, bool raw_keys);
-  /// Returns whether to deliver the reader's record. That is so if scan() chose it, or if it has a
-  /// key and lies beyond the scan, even as a tombstone. `scanned` is false for a partition that was
-  /// created, or created again, since the scan. A record without a key is counted as skipped unless
-  /// it lies below `counted`, which this call then advances.
+  /// Returns whether to deliver the reader's current record:
+  /// - A record that scan() has read is delivered only if scan() chose it.
+  /// - A later record, as with --follow, is delivered if it has a key, even as a tombstone.
+  ///
+  /// Pass false for `scanned` if the partition was created or recreated after scan(). `counted`
+  /// keeps a record without a key from being counted as skipped twice: records below that offset
+  /// are already counted, and this call advances it.
   [[nodiscard]] Result<bool> selects(const PartitionReader& reader, bool scanned, Offset& counted);
 
   /// Returns how many of the chosen records selects() has not seen. After a complete read, these

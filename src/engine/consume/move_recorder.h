@@ -4,11 +4,12 @@
 /// group's offsets before and after the run. A partition joins the move just before the first
 /// commit that changes its offset.
 ///
-/// If the options give a start that moves the group, the run also sets the undo point, which holds
-/// the offsets that a bare `--undo` restores. A run that creates its group is recorded only then.
+/// A start option such as `--from 1h` overrides the group's offsets. If it changes them, the run
+/// also sets the group's undo point: the saved offsets that `reset-offsets --undo` without a number
+/// restores. A run that creates its group enters the history only if it sets the undo point.
 ///
-/// The recorder also warns, at most once, if the run takes records that were probably meant for
-/// another application or for another topic of --to.
+/// The recorder also warns, at most once, if the run seems to use the wrong group: the group's
+/// offsets were committed by another application, or by a run with a different --to.
 
 #include <memory>
 #include <mutex>
@@ -33,25 +34,26 @@ class MoveRecorder {
   /// Borrows `backend` and `options`, which must name a group.
   MoveRecorder(Backend& backend, const GroupOptions& options, Reporter reporter);
 
-  /// Remembers the group's offsets, and sets the undo point if necessary. Call it before the newly
-  /// assigned partitions can be committed. `before` has at least those partitions, and `starts` has
-  /// the starts that the options give. Fails only after a signal, or if an undo point is needed and
-  /// no Admin could be opened.
+  /// Remembers the group's offsets, and sets the undo point if `starts` changes them. Call it
+  /// before the newly assigned partitions can be committed. `before` has the group's offsets for at
+  /// least those partitions. `starts` has the offsets that a start option has chosen. Fails only
+  /// after a signal, or if the undo point is needed and the backend could not open an Admin.
   [[nodiscard]] Result<void> assigned(const OffsetsBefore& before, const PartitionOffsets& starts);
-  /// With --to, warns if the group last read `topics` without --to, so that the target lacks those
-  /// results. Call it after assigned(), with the same `before`. Only the first call checks, and not
-  /// if the options give a start. Every call returns whether the first has warned.
+  /// Warns if this run has --to but the group last read `topics` without --to. The target topic
+  /// then lacks results for the records that were read then. Call it after assigned(), with the
+  /// same `before`. Only the first call checks, and a start option turns the check off. Returns
+  /// whether this warning has been given, now or earlier.
   bool check_target(const OffsetsBefore& before, const std::set<std::string>& topics);
-  /// Returns whether the group's last reset can have moved the partition back to `offset`, or have
-  /// given it its first offset. The undo point is the evidence.
+  /// Returns whether the partition may be at `offset` because of the group's last reset. That is so
+  /// if the undo point lists the partition, either without an offset or at `offset` or beyond.
   [[nodiscard]] bool was_reset_to(const TopicPartition& at, Offset offset);
-  /// Adds the partitions whose offsets are about to change to the move, and warns if their records
-  /// seem to be meant for another application or target.
+  /// Adds to the move each partition whose offset is about to change. Gives the warning about a
+  /// wrong group if it applies.
   void will_commit(const PartitionOffsets& offsets);
   /// Remembers the offsets of a commit that has succeeded.
   void committed(const PartitionOffsets& offsets);
-  /// Writes the final offsets to the history. Call it after the last commit. A group that ends
-  /// where it began keeps its earlier undo point.
+  /// Writes the final offsets to the history. Call it after the last commit. If the group ends at
+  /// the offsets where it began, the undo point from before this run is kept.
   void finish();
 
  private:
@@ -71,7 +73,8 @@ class MoveRecorder {
   bool opened_ = false;
   std::unique_ptr<Admin> admin_;
   std::optional<UndoPoint> point_;
-  OffsetsBefore at_starts_;  ///< These are the old offsets where the options give the start.
+  /// The earlier offsets of the partitions that a start option positions.
+  OffsetsBefore at_starts_;
 
   std::mutex mutex_;  ///< This guards the members below.
   std::optional<MoveHistory> history_;

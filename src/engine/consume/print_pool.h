@@ -1,12 +1,14 @@
 #pragma once
-/// Lets `spool consume` print a large backlog on all cores. Each thread fetches a run, which is a
-/// few consecutive batches of one partition, and decompresses, decodes, filters and formats it. The
-/// texts reach the Sink in the order of fetching; backend/relay.h coordinates the threads.
+/// Lets `spool consume` print a large backlog on all cores. Each thread fetches a BatchRun, which
+/// is a few consecutive batches of one partition. It decompresses, decodes, filters and formats the
+/// records. The formatted text reaches the Sink in the order of fetching.
 ///
-/// The output is the same as if the loop in cmd/consume had read record by record. A record that is
-/// very large, or needs a warning or shared state, is deferred: the command's own decoder and
-/// printer handle it once all earlier records are printed. At a damaged or oversized batch, the
-/// pool moves the readers back and returns, so that the loop reads that batch itself.
+/// The output is the same as if "the loop", the main read loop in cmd/consume, had read record by
+/// record. Two cases need special handling:
+/// - A thread does not format a record that is very large, or needs a warning or shared state. The
+///   command's own decoder and printer handle that record once all earlier ones are printed.
+/// - At a damaged or oversized batch, the pool moves the readers back and returns, so that the loop
+///   reads that batch itself.
 
 #include <functional>
 #include <list>
@@ -18,7 +20,8 @@
 
 namespace spool {
 
-/// Partitions are read in turns, and a round gives each of them one turn. This is the current turn.
+/// Says which partition is being read, and how much more of it. Partitions are read in turns, and a
+/// round gives each partition one turn.
 struct ReadTurn {
   std::list<ConsumedPartition>::iterator at;
   std::int64_t bytes = 0;     ///< A whole turn reads about this many bytes of batches.
@@ -29,8 +32,8 @@ struct ReadTurn {
   void advance(std::size_t partitions);
 };
 
-/// The loop calls begin_round() before each round and pays_off() after each batch that it reads
-/// itself. If that returns true, it calls run(). Threads exist only during run().
+/// The loop calls begin_round() before each round, and pays_off() after each batch that it reads
+/// itself. If pays_off() returns true, the loop calls run(). Threads exist only during run().
 class PrintPool {
  public:
   /// run() fetches for at most this long, so that the loop can show progress, and handle rebalances
@@ -43,17 +46,18 @@ class PrintPool {
             std::function<void()> before_output);
   ~PrintPool();
 
-  /// Estimates the backlog. Without a filter, it counts as empty if -c is given or the threads
-  /// cannot format the records, so the pool then stays unused.
+  /// Estimates the backlog for pays_off(). If --count is given or the threads cannot format the
+  /// records, the threads help only by filtering. Without a filter, the pool then stays unused.
   void begin_round();
-  /// Returns whether to call run(), now that the loop has read a batch of `p` whose last value has
-  /// `record_bytes`. That needs a backlog of about 4 MiB. The result is false for 16 MiB after a
-  /// bad batch, and while each record's timestamp decides how far `p` is read.
+  /// Returns whether to call run(), which needs a backlog of about 4 MiB. The loop has just read a
+  /// batch of `p`, whose last value had `record_bytes`. Returns false for the next 16 MiB after a
+  /// damaged or oversized batch. Also returns false while `p` must be read record by record,
+  /// because a timestamp may end its range.
   [[nodiscard]] bool pays_off(const ConsumedPartition& p, std::int64_t record_bytes);
-  /// Prints from `turn` on and advances it, until the loop must read a batch itself, or kSliceMs,
-  /// -c, a signal or a failure stops it. Readers are moved back to their first unprinted record.
-  /// Prints nothing if the schemas cannot be copied for other threads. After an error, `turn` is at
-  /// the partition that caused it.
+  /// Prints records, starting at `turn` and advancing it. Stops after kSliceMs, at the limit of
+  /// --count, at a batch that the loop must read itself, or on a signal or an error. Then moves
+  /// each reader back to its first unprinted record. After an error, `turn` is at the partition
+  /// that caused it. Prints nothing if the schemas cannot be copied for other threads.
   [[nodiscard]] Result<void> run(ReadTurn& turn);
 
  private:
@@ -65,8 +69,9 @@ class PrintPool {
   Sink& sink_;
   RecordDecoder& decoder_;
   const std::function<void()> before_output_;
-  /// The threads may format records. If not, as with --pretty, --unbuffered or a format that prints
-  /// the reader's state, they only filter, and every match is deferred.
+  /// The threads may format records. This is false with --pretty, --unbuffered, or a format that
+  /// prints record numbers or the log's bounds. The threads then only filter, and the command's own
+  /// printer formats every match.
   const bool formats_;
   std::vector<std::unique_ptr<Worker>> workers_;
   std::int64_t backlog_ = 0;        ///< About this many offsets are left to read.

@@ -14,38 +14,43 @@
 
 namespace spool {
 
-/// Returns the options with which to open the Consumer. `damages` counts the damage that
-/// --skip-damaged skips, and must outlive the consumer. --strict turns --skip-damaged off.
+/// Returns the options with which to open the Consumer. The consumer increments `damages` for each
+/// damage that --skip-damaged skips, so `damages` must outlive it. --strict turns --skip-damaged
+/// off.
 ///
-/// A group's consumer gets a static assignment, and so takes no partitions from the members, if -p
-/// is given, or if it neither commits nor follows.
+/// In two cases a group's consumer gets a static assignment, which takes no partitions away from
+/// the group's members: if the user names partitions with -p, or if the run is only a preview that
+/// neither commits nor follows.
 [[nodiscard]] ConsumerOptions consumer_options(const ConsumeOptions& options,
                                                const EngineContext& engine, const Printer& printer,
                                                std::int64_t& damages);
 
-/// Returns the partitions that -p names, or else all of the topic's. Fails with Errc::kNotFound if
-/// -p or `-o P=...` names a partition that the topic lacks. A topic that only --include selects may
-/// lack them, so its result may be empty.
+/// Returns the partitions to read: those that the user lists with -p, or else all of the topic's.
+/// Fails with Errc::kNotFound if the topic lacks a partition of -p, or one that has its own range,
+/// as partition 3 does in `-o 3=100`. For a topic that only the pattern of --include selects,
+/// missing partitions are left out instead, so the result may be empty.
 [[nodiscard]] Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
                                                                  const ConsumeOptions& options);
 
-/// Returns whether the partition's start is counted from the log end, as with -o end and -o -N.
+/// Returns whether the partition's start is relative to the log end, as with `-o end` or `-o -10`.
 [[nodiscard]] bool starts_from_end(const ConsumeOptions& options, PartitionId partition);
 
 struct RangeQuery {
   Consumer::OffsetsQuery offsets = {};  ///< This is passed to Consumer::load_offsets().
   bool from_log_start = false;          ///< The start that the options give is ignored.
-  /// If this is set, `-o end` means the first record at or after this time, when the command began.
-  /// A partition that had no leader then does not skip the records that have arrived since.
+  /// The time at which the command began. If it is set, `-o end` means the first record at or after
+  /// this time. So a partition that starts late, for lack of a leader, skips no new records.
   std::optional<TimestampMs> began = {};
   bool keeps_deleted = false;  ///< A start may stay below the log start, and no loss is reported.
 };
-/// Loads the offsets of the readers' logs, looks up any times, and sets each reader's `start`,
-/// `until` and `end`. A partition without a leader is left unchanged.
+/// Sets each reader's range: `start`, the requested end `until`, and `end`. Without --follow, `end`
+/// is the last stable offset. Loads the logs' offsets and converts times to offsets to do so. A
+/// partition without a leader is left unchanged.
 ///
-/// A start below the log start is moved there, and reported as a loss. An offset beyond the log end
-/// is reported too. Without -f it is moved to the last stable offset, where every range then ends.
-/// With -f, an end time that no record has reached is left for the reader to check.
+/// Bounds outside the log are handled as follows:
+/// - A start below the log start is moved up to it, and the deleted records are reported as lost.
+/// - A start offset beyond the log end is reported. Without --follow, it is moved back to `end`.
+/// - With --follow, an end time that no record has reached is checked by the reader as it reads.
 [[nodiscard]] Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
                                           const std::vector<PartitionReader*>& readers,
                                           RangeQuery query);

@@ -1,10 +1,10 @@
 #pragma once
 /// Applies --key-schema, --value-schema and the RecordFilter to each record that consume or replay
-/// reads, before the record reaches a sink. It also counts the records that go no further.
+/// reads, before the record reaches a sink. It also counts the filtered and skipped records.
 ///
-/// Each part is decoded only if the filters so far have passed. The order is headers and time, key,
-/// and value, so a header or a key can pick one record type from a topic that has several.
-/// Transaction markers are not decoded.
+/// Headers and timestamp are tested first, then the key, and then the value. The key and the value
+/// are each decoded only if the earlier tests have passed. So in a topic with several record types,
+/// --header or --key can pick the one type that the schema fits. Markers are not decoded.
 
 #include <string>
 #include <utility>
@@ -16,8 +16,11 @@
 
 namespace spool {
 
-/// A record is bad if it cannot be decoded or a filter fails on it. The BadRecordPolicy then says
-/// whether to stop, to skip it or to dead-letter it. The class is not thread-safe.
+/// Call select() for each record that is to be delivered: it counts the record, and applies the
+/// BadRecordPolicy. selects() and decide() count nothing, and serve searches and worker threads.
+///
+/// A record is bad if it cannot be decoded, or if a filter raises an error on it. The policy says
+/// whether to stop, to skip the record or to dead-letter it. The class is not thread-safe.
 class RecordDecoder {
  public:
   /// Borrows the filter and the record counters.
@@ -29,17 +32,18 @@ class RecordDecoder {
   /// uses it to stop at a field that `--csv '*'` would leave out.
   std::function<Result<void>(const RecordView&)> strict_check;
 
-  /// The pointers are valid until the decoder's next call. Both are null for a record that is
-  /// filtered out or skipped. Otherwise the record is counted as read, and the caller must count
-  /// its outcome.
+  /// The result of select(), valid until the decoder's next call. Both pointers are null if the
+  /// record is filtered out or skipped. Otherwise one is set, and the record is counted as read.
+  /// The caller must then count what becomes of it, such as being written or dead-lettered.
   struct Selection {
-    const RecordView* record = nullptr;      ///< The record is selected, and this is it decoded.
+    const RecordView* record = nullptr;      ///< The selected record, in decoded form.
     const BadRecord* dead_letter = nullptr;  ///< The record must be dead-lettered for this reason.
   };
-  /// Decodes, filters and counts a record. Returns an error that names the record if it must stop
-  /// the command. `counted` is the partition's offset after the last record that was filtered out
-  /// or skipped, which keeps such a record from being counted twice if it is read again.
-  /// `may_match` is false if the caller already knows that --grep rejects the record.
+  /// Decodes, filters and counts a record. If the record must stop the command, returns an error
+  /// that names it. `may_match` is false if the caller already knows that --grep rejects it.
+  ///
+  /// The caller keeps one `counted` for each partition. select() advances it past each filtered or
+  /// skipped record, so that a record that is read again is not counted twice.
   [[nodiscard, gnu::always_inline]] Result<Selection> select(const FetchedRecord& stored,
                                                              Offset& counted,
                                                              bool may_match = true) {
@@ -56,8 +60,8 @@ class RecordDecoder {
   enum class Verdict : std::uint8_t {
     kWanted,
     kFiltered,
-    kBad,      ///< A filter has failed on it, or it cannot be decoded and the policy skips it.
-    kUnknown,  ///< It cannot be decoded and is not skipped, so it may be a match.
+    kBad,      ///< A filter raised an error, or the record is undecodable and is to be skipped.
+    kUnknown,  ///< The record is undecodable and is not to be skipped. It might have matched.
   };
   /// Decodes and filters a record, and counts nothing. Returns an error only if decoding fails for
   /// a reason other than invalid data, such as an unreachable schema registry.
@@ -89,8 +93,8 @@ class RecordDecoder {
   const RecordFilter& filter_;
   const BadRecordPolicy policy_;
   RecordCounters& counters_;
-  const RecordView* decoded_ =
-      nullptr;         ///< This is `record_`, or the stored record if not decoded.
+  /// This is `record_`, or the stored record if not decoded.
+  const RecordView* decoded_ = nullptr;
   RecordView record_;  ///< Its decoded parts point into `key_` and `value_`.
   std::string key_;
   std::string value_;

@@ -1,8 +1,8 @@
 #pragma once
-/// Decides which records consume, replay or produce selects. The tests are --key, --header, the
-/// time range, --grep, --where and a printed --jq, and a record must pass all of them. --jq comes
-/// last, because a record for which it has no result counts as filtered. consume and replay call
-/// the filter through a RecordDecoder.
+/// Decides which records consume, replay or produce selects. A record must pass all of these tests:
+/// --key, --header, the time range, --grep, --where, and lastly --jq. A record passes --jq if the
+/// expression has a result for it. --jq is applied here only if its results are printed rather than
+/// stored. consume and replay call the filter through a RecordDecoder.
 ///
 /// The filter also remembers what it has seen, to explain afterwards why nothing matched.
 
@@ -20,6 +20,9 @@
 
 namespace spool {
 
+/// Call test() to apply all tests. A caller that decodes the key and the value only when needed
+/// calls wants_headers(), wants_key() and test_value() instead, in that order.
+///
 /// Even the const functions change its state, so each thread needs its own copy from for_thread().
 class RecordFilter {
  public:
@@ -27,8 +30,8 @@ class RecordFilter {
   /// `needs_objects`, as for `--csv '*'`, a value or result that is no JSON object is a bad record.
   [[nodiscard]] static Result<RecordFilter> make(const FilterOptions& options,
                                                  bool needs_objects = false);
-  /// Returns a filter for another thread, given the same options. What that filter sees also counts
-  /// for report_mistakes() of this one.
+  /// Returns a copy for another thread. `options` must be those that make() was given. The records
+  /// that the copy tests also count for the original's report_mistakes().
   [[nodiscard]] Result<RecordFilter> for_thread(const FilterOptions& options) const;
 
   /// This says whether a record is selected, or why it is bad, as when --where fails on its value.
@@ -39,11 +42,11 @@ class RecordFilter {
     if (!wants_key(record) || !wants_headers(record)) return false;
     return test_value(record, at.topic, at.partition);
   }
-  /// Applies --grep, --where and --jq. This is the last part of test(), for a caller that decodes
-  /// between the parts. A tombstone matches no pattern of --grep, and never passes a printed --jq.
+  /// Applies --grep, --where and --jq. A tombstone matches no --grep pattern, and never passes
+  /// --jq.
   [[nodiscard]] Outcome test_value(const RecordView& record, std::string_view topic = {},
                                    PartitionId partition = {}) const;
-  /// Returns the results of a printed --jq for the record just selected, or null without --jq.
+  /// Returns the results of --jq for the record just selected, or null without --jq.
   [[nodiscard]] const JsonResults* results() const { return jq_ ? &results_ : nullptr; }
   /// Applies --key. A record without a key matches no pattern.
   [[nodiscard]] bool wants_key(const RecordView& record) const;
@@ -54,20 +57,21 @@ class RecordFilter {
   [[nodiscard]] bool is_too_old(const BatchHeader& batch) const {
     return batch.max_timestamp < not_before_ && batch.max_timestamp.value() >= 0;
   }
-  /// Receives the timestamp of each selected record, and the greatest one of its partition so far.
+  /// Watches for records that are out of order, for selected_out_of_range(). Call it for each
+  /// selected record, with its timestamp and the newest timestamp of its partition so far.
   void check_time_order(TimestampMs time, TimestampMs newest) const {
     if (out_of_range_ && time < range_start_ && is_late(time, std::max(newest, range_start_)))
       *out_of_range_ = true;
   }
-  /// Returns whether one of those records was from before the time of --from, and over a minute out
-  /// of order. This is watched only if FilterOptions::positional is set.
+  /// Returns whether a selected record was older than the time of --from, and over a minute out of
+  /// order. Always returns false unless FilterOptions::positional is set.
   [[nodiscard]] bool selected_out_of_range() const { return out_of_range_ && *out_of_range_; }
   /// Applies --header and the time range, which are the tests that need no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
 
   /// Returns whether any record can be rejected.
   [[nodiscard]] bool filters() const { return filters_; }
-  /// Returns whether records may bypass the filter, since it neither rejects nor watches any.
+  /// Returns whether records may bypass the filter: it has no test, and does not check time order.
   [[nodiscard]] bool is_idle() const { return !filters_ && !out_of_range_; }
   /// Returns whether the filter needs nothing but the value, since it has at most --grep.
   [[nodiscard]] bool needs_only_values() const { return !filters_besides_grep_ && !out_of_range_; }
@@ -77,10 +81,12 @@ class RecordFilter {
   [[nodiscard]] const std::vector<JsonQuery>& where() const { return where_; }
 
   /// Reports likely mistakes in the options, given the records so far. Examples are a --key pattern
-  /// that matched no key, and a --grep that missed characters which the values write as escapes.
+  /// that matched no key, and `--grep é` when the values spell that letter as a JSON escape.
   void report_mistakes(const Reporter& reporter) const;
-  /// Returns "; REASON" if the first value suggests why nothing matched, or else an empty string.
-  /// The value may lack a field, or look like Avro or Protobuf although `decodes_values` is false.
+  /// Returns a suffix for the message that nothing matched, such as "; no record has .id", or an
+  /// empty string. It judges by the first tested value, which may lack a field that an expression
+  /// uses. Unless `decodes_values` is true, it also points out a value that looks like Avro or
+  /// Protobuf.
   [[nodiscard]] std::string explain_no_match(bool decodes_values) const;
 
  private:

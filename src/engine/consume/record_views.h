@@ -34,11 +34,12 @@ class PrettyView {
   bool on_terminal_ = false;
 };
 
-/// Prints each record as a CSV row. A column is a jq path into the value, or one of key, value,
-/// timestamp, topic, partition and offset. `*` stands for the fields of the first record's value.
+/// Prints each record as a CSV row, as in `--csv 'offset,key,.user.name'`. A column is a jq path
+/// into the value, or one of the words key, value, timestamp, topic, partition and offset. The
+/// column `*` expands to one column for each field of the first record's value.
 ///
-/// The formula guard puts an apostrophe before a cell that a spreadsheet would run as a formula.
-/// It leaves negative amounts such as -$1,250.00 alone.
+/// The formula guard puts an apostrophe before a cell that a spreadsheet would run as a formula,
+/// such as =1+2. It leaves negative amounts such as -$1,250.00 alone.
 class CsvView {
  public:
   /// Parses the comma-separated `columns`. Fails with Errc::kUsage for an invalid one.
@@ -51,18 +52,19 @@ class CsvView {
   /// Returns whether there is a `*`. The first append() of a value then decides the columns, and
   /// prints the header before its row.
   [[nodiscard]] bool learns_columns() const { return star_position_.has_value(); }
-  /// Copies the columns of `*` from `main` into this view of another thread. The header and the
-  /// warning about fields are left to `main`. Returns false if `main` has not learnt them yet.
+  /// Prepares a worker thread's view by copying the expansion of `*` from the `main` view. Only
+  /// `main` prints the header and warns of fields. Returns false if `main` has not expanded `*`
+  /// yet.
   [[nodiscard]] bool adopt_columns(const CsvView& main);
-  /// Returns whether append() would warn of a record that fails check_fields(). It warns only once.
+  /// Returns whether append() would still warn of a field that has no column. It warns only once.
   [[nodiscard]] bool warns_of_fields() const { return star_position_ && !warned_; }
-  /// Returns the header line. It is empty after omit_header(), and until `*` has its columns.
+  /// Returns the header line. The line is empty after omit_header(), or if `*` is not expanded yet.
   [[nodiscard]] std::string header() const;
   /// Appends the record's row. A path that is null, absent or fails gives an empty cell. A row of
   /// one empty cell is written as "", because CSV readers drop an empty line.
   void append(const RecordContext& context, std::string& out) const;
-  /// Fails with Errc::kInvalid if `*` has its columns, and no column has one of the value's fields.
-  /// The caller adds the partition and offset to the error.
+  /// Fails with Errc::kInvalid if the value has a field for which there is no column. This is
+  /// checked only once `*` is expanded. The caller adds the partition and offset to the error.
   [[nodiscard]] Result<void> check_fields(const RecordView& record) const;
   /// Reports how many cells were left empty because a path failed or the value was not JSON.
   void report_failures() const;
@@ -89,9 +91,10 @@ class CsvView {
   Reporter reporter_;
 };
 
-/// Appends `value` without whitespace between its tokens for --embed-json, and returns true.
-/// Appends nothing and returns false if the value is not JSON, or if `produce -J` would not restore
-/// it: that reads a string as text, null as a tombstone, and {"base64": ...} as bytes.
+/// Appends a JSON `value` in compact form for --embed-json, and returns true. Appends nothing and
+/// returns false if the value is not JSON. It also returns false for three kinds of JSON that
+/// produce would misread when it loads the output: a string (as plain text), null (as a tombstone),
+/// and {"base64": ...} (as bytes).
 [[nodiscard]] bool append_embeddable_json(std::string_view value, std::string& out);
 
 }  // namespace spool

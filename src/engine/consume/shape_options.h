@@ -26,8 +26,8 @@ struct ShapeOptions {
   /// With `--on-bad keyless`, a record is stored even if its key or time cannot be computed.
   bool keeps_incomplete = false;
   bool inherits_times = false;  ///< A record without a time gets that of the record before it.
-  /// --timestamp-from is tried on tombstones too, since it may read a header. If it fails there,
-  /// the tombstone keeps its timestamp.
+  /// --timestamp-from is tried on tombstones too, since its expression may read a header instead of
+  /// the value. If the expression fails on a tombstone, the tombstone keeps its timestamp.
   bool times_tombstones = false;
   std::size_t record_bytes_max = SIZE_MAX;  ///< This is the limit of --max-record-bytes.
 
@@ -35,7 +35,8 @@ struct ShapeOptions {
   bool offers_keyless = false;  ///< The user could add `--on-bad keyless`.
   bool reads_table = false;  ///< Each value is a CSV row, so a missing field is a missing column.
   bool has_command = false;  ///< The records are the output of --exec.
-  /// If times are read from a program's results instead of its input, this is the program's option.
+  /// The option that names the program, such as "--exec", if --timestamp-from reads that program's
+  /// results instead of its input. Otherwise this is empty.
   std::string_view timed_program;
 
   /// Returns whether the key or the timestamp is computed from the record's value.

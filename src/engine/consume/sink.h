@@ -1,7 +1,8 @@
 #pragma once
-/// The destination of the records that `spool consume` reads. The loop in cmd/consume selects and
-/// decodes each record, and delivers it to one of two sinks. make_stdout_sink() prints it.
-/// make_runner_sink() gives it to a program such as --exec, or stores it in the topic of --to.
+/// The destination of the records that `spool consume` reads. The read loop in cmd/consume ("the
+/// loop") selects and decodes each record, and delivers it to one of two sinks. The sink of
+/// make_stdout_sink() prints the record. The sink of make_runner_sink() gives it to the user's
+/// program, as with --exec, or stores it in the topic of --to.
 ///
 /// An `id` names an assignment, which is one period in which this process owns a partition.
 
@@ -27,37 +28,42 @@ struct SinkContext {
   const Delivery& delivery;  ///< This says how much of `output` its reader has received.
   Committer& committer;
   Subscription& subscription;
-  std::int64_t records = 0;      ///< The sink counts the delivered records here, for -c.
-  std::int64_t activity_ms = 0;  ///< --timeout counts from this last record or acknowledgement.
+  std::int64_t records = 0;  ///< The sink counts delivered records here, for --count.
+  /// The time of the last record or acknowledgement, from which --timeout counts.
+  std::int64_t activity_ms = 0;
 
   /// Returns the record counters. The loop counts each record that it delivers as read. The sink
-  /// must then count its outcome, or give it back to be read again.
+  /// must then count what becomes of the record, or give the record back to be read again.
   [[nodiscard]] RecordCounters& counters() const { return *engine.counters; }
   [[nodiscard]] const Reporter& reporter() const { return engine.reporter; }
   /// Returns whether every record is selected, and printed as its value and a one-byte delimiter.
   [[nodiscard]] bool plain() const { return printer.plain() && filter.is_idle(); }
-  /// Returns whether the limit of -c is reached.
+  /// Returns whether the limit of --count is reached.
   [[nodiscard]] bool count_reached() const { return options.count && records >= *options.count; }
 };
 
 /// The loop alternates between delivering records and calling poll(), and calls finish() at the
-/// end. The sink tells the Committer which records count as consumed. Only the loop's thread calls
-/// it, except for deliver_text().
+/// end. The sink tells the Committer which records may be committed. Only the loop's thread calls
+/// the sink, except for deliver_text().
+///
+/// Four functions tell the loop what to wait for: accepts() holds back a partition's next record,
+/// busy() a rebalance, idle() the end of the run, and working() the expiry of --timeout.
 class Sink {
  public:
   virtual ~Sink() = default;
 
-  /// Receives the partition's current record. `record` is its form to print, which is decoded if
-  /// there is a schema. With `bulk`, the loop need not see every record, so a plain() sink may read
-  /// the rest of the batch itself. Returns false on a failure, which stops the loop.
+  /// Receives the partition's current record. `record` is already decoded if there is a schema. If
+  /// `bulk` and SinkContext::plain() are both true, the sink may also read and print the rest of
+  /// the batch itself, which is faster. Returns false on a failure, which stops the loop.
   [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, const RecordView& record,
                                      bool bulk) = 0;
-  /// Receives the partition's current record for --dead-letter, because it is bad. Returns false on
-  /// a failure.
+  /// Sends the partition's current record to the topic of --dead-letter. `bad` says why it could
+  /// not be decoded or filtered. Returns false on a failure.
   [[nodiscard]] virtual bool reject(ConsumedPartition& /*partition*/, const BadRecord& /*bad*/) {
     return false;
   }
-  /// Returns whether the sink supports deliver_text(), so that a PrintPool may be used.
+  /// Returns whether the sink supports deliver_text(). Only then may the loop use a PrintPool,
+  /// which formats records on several threads.
   [[nodiscard]] virtual bool accepts_text() const { return false; }
   /// Receives the formatted text of `records` records, which all lie below the offset `next`. The
   /// pool's threads call this one at a time, while the loop waits. Returns false on a failure.
@@ -69,21 +75,21 @@ class Sink {
   /// Returns whether the sink has room for another record of the partition. If not, the loop pauses
   /// that partition.
   [[nodiscard]] virtual bool accepts(const ConsumedPartition& /*partition*/) const { return true; }
-  /// Returns whether work is under way that keeps a rebalance from ending the assignment.
+  /// Returns whether the assignment `id` has work under way, which a rebalance must wait for.
   [[nodiscard]] virtual bool busy(int /*id*/) const { return false; }
   /// Returns whether no work is pending, so that the loop may end once its input is exhausted.
   [[nodiscard]] virtual bool idle() const { return true; }
   /// Returns whether a command is running or about to be retried, or output is waiting for its
   /// reader. --timeout does not expire meanwhile.
   [[nodiscard]] virtual bool working() const { return false; }
-  /// Returns whether all work is done and waits for a timed commit. Reading at once would show no
-  /// result sooner, so a loop with -f then wakes less often.
+  /// Returns whether all work is done, and only waits for the commit timer. With --follow, the loop
+  /// then wakes less often, since reading sooner would not show any result sooner.
   [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
-  /// Returns the number of records whose jobs have ended, but which do not count as processed yet.
-  /// The progress line includes them.
+  /// Returns how many records the user's program has finished that are not counted as processed
+  /// yet, as when their results await a commit. The progress line includes them.
   [[nodiscard]] virtual std::int64_t finished_ahead() const { return 0; }
-  /// Finds out whether a commit with an unknown outcome took effect. The loop calls this before it
-  /// reads the committed offsets.
+  /// Finds out whether an earlier commit took effect, if its outcome is unknown, as after a lost
+  /// connection. The loop calls this before it reads the committed offsets.
   [[nodiscard]] virtual Result<void> resolve_commit() { return {}; }
 
   /// Makes progress without blocking.
@@ -98,7 +104,8 @@ class Sink {
   [[nodiscard]] virtual std::string skip_failure_hint() const { return {}; }
 };
 
-/// Returns the sink that prints records and reads --ack-fd. It borrows `context`.
+/// Returns the sink that prints records. With --ack-fd, it also reads the downstream process's
+/// acknowledgements from that descriptor. It borrows `context`.
 [[nodiscard]] std::unique_ptr<Sink> make_stdout_sink(SinkContext& context);
 
 }  // namespace spool

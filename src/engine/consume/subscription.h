@@ -2,9 +2,15 @@
 /// Tracks the partitions that one `spool consume` reads: which exist, which the consumer group has
 /// assigned to this process, where each starts, and where their offsets are committed.
 ///
-/// The loop in cmd/consume drives a Subscription, reads its partitions and hands the records to a
-/// Sink. The Committer decides when offsets may be committed, and calls Subscription::commit().
-/// An assignment is one period in which this process owns a partition.
+/// The read loop in cmd/consume ("the loop") drives a Subscription, reads its partitions and hands
+/// the records to a Sink. The Committer decides when offsets may be committed, and calls
+/// Subscription::commit(). An assignment is one period in which this process owns a partition.
+///
+/// A partition starts at the first of these offsets that it has:
+/// 1. The offset of a start option, such as --from or -o. Only its first assignment uses this.
+/// 2. The position that the user's command of --offsets-from prints from its own store.
+/// 3. Its committed offset.
+/// 4. The offset of --reset. A partition that was added during the run uses its log start instead.
 
 #include <atomic>
 #include <list>
@@ -71,10 +77,11 @@ struct ConsumedPartition : PartitionReader {
   Offset processed;  ///< Records below this offset were confirmed by --exec or --ack-fd.
   /// Filtered and skipped records below this offset are not counted again if they are read again.
   Offset counted;
-  /// This is the group's offset that --offsets-from has replaced, or 0. See report_return().
+  /// The group's offset if --offsets-from has replaced it, or else 0. Records below it are repeats.
   Offset overridden;
 
-  /// This follows the commits of the member that owns the partition, for exhausted().
+  /// Tracks the commits of another member that owns the partition, so that
+  /// Subscription::exhausted() can tell when that member is done.
   struct OthersProgress {
     Offset committed{-1};
     std::int64_t since_ms = 0;        ///< `committed` has not moved since this time.
@@ -91,9 +98,9 @@ struct ConsumedPartition : PartitionReader {
   Arrival arrival = Arrival::kAtStart;
 
   bool resolved = false;        ///< The range that the options select has been looked up.
-  bool deferred = false;        ///< Its start has had to wait for a leader.
-  bool explicit_start = false;  ///< The options give its start, which no assignment has used yet.
-  Offset start_counted_from = kNoLimit;  ///< -o end and -o -N were counted from this log end.
+  bool deferred = false;        ///< Its start was postponed because it had no leader.
+  bool explicit_start = false;  ///< A start option applies, and no assignment has used it yet.
+  Offset start_counted_from = kNoLimit;  ///< A start such as `-o -10` is relative to this log end.
   /// Under --commit never, the last assignment ended at this offset, and the next starts there.
   std::optional<Offset> uncommitted;
   std::optional<Offset> first_start;  ///< The assignment started here, if no offset was saved.
@@ -105,8 +112,9 @@ struct ConsumedPartition : PartitionReader {
   bool rewound_ = false;
 };
 
-/// Lets FinishedJobCache keep its own files in step with a group's offsets. The files are valid
-/// only while the metadata of the committed offsets contains word().
+/// Observes a Subscription's assignments and commits. FinishedJobCache implements it to keep the
+/// files of its kept jobs in step with the group's offsets. Those files are valid only while the
+/// metadata of the committed offsets contains word().
 class CommitObserver {
  public:
   virtual ~CommitObserver() = default;
@@ -121,9 +129,14 @@ class CommitObserver {
   virtual void finish() = 0;
 };
 
-/// Set the public fields that apply, and call discover(). Then call poll(), start_assigned() and
-/// release_revoked() between reads, until exhausted(). One thread uses the object, except that any
-/// thread may call commit() and outlasts().
+/// Set the public fields that apply, and call discover(). Then repeat these steps until
+/// exhausted():
+/// 1. poll() notices new data, new topics and rebalances.
+/// 2. start_assigned() opens the partitions that were assigned.
+/// 3. The loop reads from partitions().
+/// 4. release_revoked() hands back the partitions that a rebalance wants.
+///
+/// One thread uses the object, except that any thread may call commit() and outlasts().
 class Subscription {
  public:
   /// Borrows all three arguments.
@@ -132,18 +145,20 @@ class Subscription {
   std::optional<MoveRecorder> move_recorder;  ///< This is set if the commits go to a group.
   CommitObserver* observer = nullptr;
   PartitionOffsets peeked;  ///< --peek starts at these committed offsets.
-  /// This run had to create these topics of --to. The first start of partitions clears the list,
-  /// and warns if the group has committed records whose results the topics therefore lack.
+  /// The topics of --to that this run had to create. They lack the results for any records that the
+  /// group has already committed. start_assigned() warns of that once, and clears the list.
   std::vector<std::string> created_outputs;
   TimestampMs outputs_missed;  ///< Those topics were found missing just after this time.
   /// Returns the positions of --offsets-from, which override the committed offsets. A result of
   /// nullopt postpones the start of the partitions.
   std::function<Result<std::optional<PartitionOffsets>>()> external_offsets;
-  /// Returns a topic's restores from backups, which can outdate a position of --offsets-from.
+  /// Returns the times that a topic was restored from a backup, and up to which offsets. A position
+  /// of --offsets-from that was saved before a restore may skip records.
   std::function<Result<Restores>(const TopicInfo&)> restores;
-  /// Lets --state refuse to start the given partitions, which have no committed offset.
+  /// Receives the assigned partitions that have no committed offset. An error prevents their start.
+  /// This hook and the next are for --state, whose saved state must agree with the offsets.
   std::function<Result<void>(const std::vector<TopicPartition>&)> check_without_offsets;
-  /// Lets --state warn that the options start the given topic before its committed offsets.
+  /// Receives a topic that a start option moves back before its committed offsets, for a warning.
   std::function<void(const std::string&)> on_rewind;
   /// Receives an assignment that a rebalance is about to end, while it can still commit.
   std::function<void(int id)> on_release;
@@ -157,14 +172,15 @@ class Subscription {
   [[nodiscard]] bool survives_deletion(const std::string& topic) const {
     return finder_.survives_deletion(topic);
   }
-  /// These return null unless the partition is owned(), or if the assignment `id` has ended.
+  /// Return a partition by its name, or by the `id` of its current assignment. The result is null
+  /// if the partition is not owned(), or if that assignment has ended.
   [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
   [[nodiscard]] ConsumedPartition* find(int id);
   /// Returns the offset after the last record that earlier assignments of the partition delivered.
   [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
 
-  /// This run or an earlier one has warned of a result for a topic that is no target. Each commit
-  /// saves the flag in its metadata.
+  /// True once this run or an earlier one has warned that a program's result names a topic that is
+  /// not among the targets. Each commit saves the flag in its metadata.
   std::atomic<bool> warned_unlisted = false;
 
   /// Returns whether the group is about to assign further partitions, and is revoking none.
@@ -181,21 +197,23 @@ class Subscription {
   [[nodiscard]] Result<std::string> committed_metadata(const ConsumedPartition& p) {
     return consumer_.committed_metadata(p.at());
   }
-  /// Returns whether consume, and not only reset-offsets, has committed for the partition. Returns
-  /// true if the metadata cannot be fetched.
+  /// Returns whether consume has committed for the partition, as opposed to reset-offsets alone.
+  /// Also returns true if the commit's metadata cannot be fetched.
   [[nodiscard]] bool has_own_commit(const ConsumedPartition& partition);
-  /// Returns whether the caller should retry instead of failing: the error is a broker's outage,
-  /// the command has -f, and no signal is pending. With `in_transaction`, a transaction that the
-  /// broker has aborted counts too. Reports only the first such error since the last commit.
+  /// Returns whether the caller should retry after `error` instead of failing. That is so for a
+  /// broker's outage if the command has --follow and no signal is pending. With `in_transaction`, a
+  /// transaction that the broker has aborted counts as an outage. Tells the user of the retry, but
+  /// only once until a commit succeeds.
   [[nodiscard]] bool outlasts(const Error& error, bool in_transaction = false);
 
   /// Opens an owned partition for reading at the offset `from`.
   [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
-  /// Delivers an assignment's records again from `offset`, after the next poll(). This and
-  /// reassign() do nothing if the assignment has ended.
+  /// Makes the loop deliver an assignment's records again from `offset`, after the next poll().
+  /// Does nothing if the assignment has ended.
   void rewind(int id, Offset offset);
   /// Ends an assignment, and begins another of the same partition at the group's offset. A
-  /// partition that is being revoked is released instead.
+  /// partition that is being revoked is released instead. Does nothing if the assignment has
+  /// already ended.
   void reassign(int id);
   /// While `delays` is true, partitions that the group revokes stay in State::kReading.
   void delay_revoking(bool delays);
@@ -212,38 +230,40 @@ class Subscription {
   [[nodiscard]] Result<void> poll_group();
   /// Returns whether start_assigned() has work to do.
   [[nodiscard]] bool has_assigned() const;
-  /// Calls `prepare`, and then opens the partitions in State::kAssigned. Each starts at the first
-  /// of these that it has: the start that the options give (in its first assignment only), its
-  /// position from --offsets-from, its committed offset, and the offset of --reset. A partition
-  /// that was added during the run starts at its log start instead of at --reset.
+  /// Calls `prepare`, and then opens the partitions in State::kAssigned. The top of this file says
+  /// where each starts.
   ///
-  /// A later call tries again if a partition has no leader under -f, which becomes a warning after
-  /// 30 s. It also does so for 5 s if the group has forgotten an offset, before --reset applies.
+  /// In two cases a partition stays in State::kAssigned, and a later call tries again:
+  /// - With --follow, it has no leader. After 30 s, that causes a warning.
+  /// - The group reports no offset although it had one, as a new coordinator may do for a moment.
+  ///   After 5 s, --reset applies.
   [[nodiscard]] Result<void> start_assigned(const std::function<Result<void>()>& prepare);
   /// Commits, and then releases each revoked partition whose delivered records are all committed.
-  /// After 20 s without progress, or 5 s if the whole group is waiting, it releases the others too,
-  /// and their records are delivered again. It never releases an assignment that is `busy`.
+  /// If the downstream makes no progress for 20 s, the other revoked partitions are released too,
+  /// and their uncommitted records will be delivered again. That limit is 5 s if the whole group is
+  /// waiting. An assignment for which `busy` returns true is never released.
   [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
-  /// Handles a deleted topic. Returns `error` unless the command survives_deletion(). Otherwise it
-  /// reports the known unread records as lost, and removes the topic from partitions().
+  /// Handles a deleted topic. If survives_deletion() is false, returns `error`. Otherwise reports
+  /// the known unread records as lost, and removes the topic from partitions().
   [[nodiscard]] Result<void> on_deleted(std::string topic, const Error& error);
   /// Looks for topics once more, and ends each range at the current last stable offset. The loop
   /// calls this when the process of --pid has ended.
   [[nodiscard]] Result<void> stop_following();
-  /// Returns whether the command may end because every range is consumed. A partition of another
-  /// member counts once that member has committed its range. Under --commit never and after
-  /// stop_following(), other members are not waited for.
+  /// Returns whether the command may end because every range is consumed. For another member's
+  /// partition, that member must have committed to the end of the range. Under --commit never and
+  /// after stop_following(), other members are not waited for.
   [[nodiscard]] Result<bool> exhausted();
   /// Adds the consumer's descriptors and the time of the next retry to `wait`.
   void prepare_wait(WaitSet& wait);
 
   /// Lets the next commit pass the transaction markers and filtered records at the end of a
-  /// partition. Does nothing unless the reader has caught up.
+  /// partition. Does nothing while the reader still has records to read.
   void consume_skipped(ConsumedPartition& partition);
-  /// Commits the offsets to the group or to --offsets-file, inside `transaction` if that is given.
-  /// `metadata` is added to the CommitNote that is saved with them. Without a transaction, deleted
-  /// topics are left out, and an outage that the command outlasts() gives Errc::kRebalancing. In a
-  /// transaction, a deleted topic gives Errc::kDeleted.
+  /// Commits the offsets to the group or to --offsets-file. `metadata` is added to the note that is
+  /// saved with the offsets.
+  /// - With a `transaction`, the commit is part of it, and a deleted topic gives Errc::kDeleted.
+  /// - Without one, deleted topics are left out. An error for which outlasts() is true becomes
+  ///   Errc::kRebalancing, which makes the Committer try again later.
   [[nodiscard]] Result<void> commit(const std::vector<LaneCommit>& commits,
                                     Producer* transaction = nullptr,
                                     const std::string& metadata = {});

@@ -3,10 +3,13 @@
 /// that is stored after records with newer timestamps. No index can rule out late records, because
 /// indexes and batch headers hold only maximum timestamps.
 ///
-/// --during tests each record's timestamp, and so reads beyond the range's end to find late ones.
-/// That search is limited where data must be downloaded. --from and --until instead turn their
-/// times into offsets, which is called a positional range. In both cases these functions tell the
-/// user when the result may be wrong.
+/// There are two ways to select a range of time:
+/// - --during tests each record's timestamp, and reads on beyond the range's end to find late
+///   records. This "late search" is limited where data must be downloaded.
+/// - --from and --until turn their times into offsets, and read all records in between. This
+///   "positional range" can miss late records, or include records from before --from.
+///
+/// In both cases, these functions tell the user when the result may be wrong.
 
 #include <vector>
 
@@ -17,23 +20,27 @@
 
 namespace spool {
 
-/// Limits the search of --during by giving a LateSearch to each reader of a cluster or of tiered
-/// storage. The readers share 64 MiB, and each gives up after reading at least its share without a
-/// record of the range. Local data is always searched in full. Call it once the ranges are set.
+/// Limits the late search of each reader that downloads from a cluster or from tiered storage. 64
+/// MiB are divided among those readers. A reader gives up once it has read at least its share
+/// without finding a record of the range. Local data is always searched in full. Call it after the
+/// readers' ranges are set.
 [[nodiscard]] Result<void> limit_late_search(Consumer& consumer, const TimeRange& range,
                                              const std::vector<PartitionReader*>& readers);
-/// Prepares a closed reader for the backward search of -n or --last. On a cluster, it runs the
-/// LateSearch now, and ends the range after the last record found. In a directory, it removes the
-/// limit instead. Returns Errc::kCancelled after a signal.
+/// Fixes the end of a closed reader's range, so that `-n N` or `--last N` can search back from
+/// there for the last N records. On a cluster, runs the late search now, and ends the range after
+/// the last record found. In a log directory, removes the limit of the late search instead. Returns
+/// Errc::kCancelled after a signal.
 [[nodiscard]] Result<void> finish_late_search(PartitionReader& reader);
-/// Reports how many offsets the readers' searches have left unread, if any, and suggests
-/// --exact-times. Call it after reading.
+/// Reports how many offsets the late searches have left unread, if any, and suggests --exact-times,
+/// which removes the limit. Call it after reading.
 void report_unsearched(const Reporter& reporter, const std::vector<PartitionReader*>& readers);
 
-/// Suggests --during if a positional range has left out a late record, or if `filter` has selected
-/// one from before --from. Call it after reading. It reads about 4 MiB beyond the ends of at most
-/// 64 of the `readers`, with a consumer of its own, and ignores errors there. Does nothing without
-/// ConsumeOptions::positional, after a signal, or if the message would not be shown.
+/// Suggests --during if a positional range has missed a late record, or if `filter` has selected a
+/// record from before --from. Call it after reading.
+///
+/// To find missed records, it opens its own consumer, and reads about 4 MiB in all beyond the ends
+/// of at most 64 of the `readers`. It ignores errors in that read. Does nothing if the options have
+/// no positional range, after a signal, or if the message would not be shown.
 void check_positional_range(Backend& backend, Consumer& consumer, const ConsumeOptions& options,
                             const RecordFilter& filter,
                             const std::vector<PartitionReader*>& readers);

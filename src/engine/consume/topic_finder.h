@@ -1,7 +1,7 @@
 #pragma once
-/// Finds the topics that consume or replay reads, by their names and by the pattern of --include.
-/// Under -f it also finds the topics and partitions that appear later. It asks a Consumer, and
-/// hands each result to its owner, which for consume is the Subscription.
+/// Finds the topics that consume or replay reads: those that the command line names, and those that
+/// match the pattern of --include. With --follow, it also finds topics and partitions that appear
+/// later. It asks a Consumer, and passes each topic to a callback.
 
 #include <functional>
 #include <map>
@@ -19,8 +19,8 @@ inline constexpr int kMissingRetryMs = 250;
 /// the consumer and the options.
 class TopicFinder {
  public:
-  /// Receives a topic that is new or has grown, with all of its selected partitions, including
-  /// those that it has received before.
+  /// Receives a topic that is new or has gained partitions. The list has all of the topic's
+  /// selected partitions, not only the new ones.
   using Found = std::function<Result<void>(const TopicInfo&, const std::vector<PartitionId>&)>;
   TopicFinder(Consumer& consumer, const ConsumeOptions& options, Found found)
       : consumer_(consumer), options_(options), found_(std::move(found)) {}
@@ -30,20 +30,25 @@ class TopicFinder {
   /// Returns whether the first discover() is over, so that anything found now has appeared later.
   [[nodiscard]] bool discovered() const { return discovered_; }
   [[nodiscard]] bool named_topic_missing() const;
-  /// Returns whether the command continues if the topic is deleted. It does so with --retry, and
-  /// under -f for a topic that only --include selects.
+  /// Returns whether the command continues if the topic is deleted. With --retry, which waits for
+  /// missing topics, it always does. With --follow alone, it does if only --include selects the
+  /// topic.
   [[nodiscard]] bool survives_deletion(const std::string& topic) const;
 
   /// Looks up the named topics and those whose whole name matches --include. The pattern never
-  /// selects an internal topic, the status topic, or a topic of --to or --dead-letter. With -p, new
-  /// partitions of a known topic are ignored.
+  /// selects an internal topic, spool-status, or a topic of --to or --dead-letter. If the user has
+  /// listed partitions with -p, new partitions of a known topic are ignored.
   ///
-  /// Fails with Errc::kNotFound if a named topic is missing without --retry, or if the first call
-  /// with --include finds no topic at all without -f. Later calls ignore an unreachable broker when
-  /// they list topics, unless `last` says that no further call follows.
+  /// Fails with Errc::kNotFound in two cases:
+  /// - A named topic is missing, and there is no --retry.
+  /// - The first call finds no topic at all for a command with --include but without --follow.
+  ///
+  /// After the first call, an unreachable broker does not fail the listing for --include, since the
+  /// next call tries again. Pass true for `last` if there will be no next call, to get that error.
   [[nodiscard]] Result<void> discover(bool last = false);
-  /// Polls the consumer, and calls discover() if topics have changed. It also calls it every
-  /// kMissingRetryMs while a named topic is missing, or about once a second with --include and -f.
+  /// Polls the consumer, and calls discover() if topics have changed. It also calls discover()
+  /// every kMissingRetryMs while a named topic is missing, or about once a second with --include
+  /// and --follow.
   [[nodiscard]] Result<void> poll();
   /// Adds the consumer's descriptors and the time of the next check to `wait`.
   void prepare_wait(WaitSet& wait);

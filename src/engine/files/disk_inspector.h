@@ -1,11 +1,11 @@
 #pragma once
-/// Reads input files so that `spool produce --resume` and `-f` can recognize them by their text.
-/// FileTracker owns it, and passes it to decide_identities(). file_identity.h documents the
-/// functions that it overrides.
+/// Reads input files so that `spool produce --resume` and `-f` can recognize them by their text,
+/// which is their content after decompression and conversion to UTF-8. FileTracker owns the
+/// inspector, and passes it to decide_identities().
 ///
-/// It bounds the cost of verifying that a grown file still has its stored text. In the first scan
-/// of a run, affords_check() allows 64 MiB for each file. Later it allows 16 MiB, only for a file
-/// that no process is seen to write, and about 4 MB a second over all files.
+/// A scan calls forget_file(), then the overrides in any order, and at last end_scan(). If an
+/// override fails with Errc::kDeleted, the file has changed since it was listed, and the scan must
+/// start over.
 
 #include <map>
 #include <optional>
@@ -16,12 +16,11 @@
 
 namespace spool {
 
-/// One thread uses it. It keeps the file that it read last open, and caches the results of
-/// as_copy() until either file changes.
+/// One thread uses the inspector. It keeps the file that it read last open.
 class DiskInspector final : public FileInspector {
  public:
-  /// `whole` is -w. `settle_ms` is nullopt unless files must be finished; see is_settling(). It
-  /// borrows `active_paths`.
+  /// `whole` is --whole, which makes each file one record. `settle_ms` is how long a file must be
+  /// unchanged to count as finished, or nullopt if files may always grow. Borrows `active_paths`.
   DiskInspector(FileText::Decoding decoding, bool whole, std::optional<std::int64_t> settle_ms,
                 const ActivePathIndex& active_paths)
       : decoding_(std::move(decoding)),
@@ -29,25 +28,44 @@ class DiskInspector final : public FileInspector {
         settle_ms_(settle_ms),
         active_paths_(active_paths) {}
 
-  /// Returns how the bytes of a file become its text. A file named .gz or .zst that is away from
-  /// its active path is a rotation, and is decompressed even if the framing reads named files as
-  /// they are, except with -w. An `encoding` replaces that of the command.
+  /// Returns how the bytes of a file become its text. That is the constructor's `decoding`, with
+  /// two changes:
+  /// - Without --whole, a rotation named .gz or .zst is always decompressed. A file counts as a
+  ///   rotation if `at_active_path` is false.
+  /// - `encoding`, if given, replaces the command's --encoding.
   [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_active_path,
                                             const std::optional<std::string>& encoding) const;
-  /// Closes the file that was read last. The first call also ends the allowance of the first scan.
+  /// Closes the file that was read last. After the first call, affords_check() is stricter.
   void end_scan();
 
+  /// Returns up to `bytes` from the start of the text. The result is valid until the next call.
   Result<std::string_view> start(const FoundFile& file, std::int64_t bytes) override;
+  /// Compares the first `text.bytes` of the file's text with that checksum.
   Result<Comparison> compare(const FoundFile& file, TextChecksum text) override;
+  /// Returns the one of `earlier_encodings` in which the file begins with the stored text of
+  /// `known`, or nullopt if there is none.
   Result<std::optional<EarlierEncoding>> earlier_encoding(const FoundFile& file,
                                                           const TrackedFile& known) override;
+  /// Returns whether the text just before position `end` matches the checksum `tail`.
   Result<bool> has_tail(const FoundFile& file, std::int64_t end, TextChecksum tail) override;
+  /// Returns whether there is time to compare() `bytes` of the file now. A run's first scan allows
+  /// 64 MiB for each file. Later scans allow 16 MiB for each file and about 4 MB a second in total,
+  /// and nothing for a file that a process is seen to write.
   bool affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) override;
+  /// Describes `copy` if `original` begins with all of the copy's text, or else returns nullopt.
+  /// The result is cached until either file changes. The caller vouches that the first `unchanged`
+  /// bytes of `original` are the same as in earlier calls.
   Result<std::optional<Copy>> as_copy(const FoundFile& copy, const FoundFile& original,
                                       std::int64_t unchanged) override;
+  /// Returns whether the file is seen to be open for writing, or has changed since it was listed.
   Result<bool> is_being_written(const FoundFile& file) override;
+  /// Extends is_being_written() with a guess where the kernel does not reveal writers: without
+  /// `settle_ms`, a file that was modified in the last minute counts as being written.
   Result<bool> may_be_written(const FoundFile& file) override;
+  /// Returns whether the file is still open for writing or has changed within `settle_ms`. Returns
+  /// false without `settle_ms`. `known` is the tracked entry of the file, or null.
   Result<bool> is_settling(const FoundFile& file, const TrackedFile* known) override;
+  /// Returns whether --follow holds the file open, and the file still has a name in some folder.
   bool exists_elsewhere(const TrackedFile& file) override {
     return file.open && !file.open->present_path().empty();
   }

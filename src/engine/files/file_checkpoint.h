@@ -37,33 +37,37 @@ struct OptionSignature {
   Group records;
   Group contents;  ///< These shape the records. A change is allowed, but reported.
   std::string encoding;
-  /// The text of `records` without --on-bad and --dead-letter. A run that stopped at a bad record
-  /// has numbered the earlier records alike, so the user may add those options.
+  /// The `records.text` that this run would have without --on-bad and --dead-letter. It is accepted
+  /// as the last run's too, so that the user can add those options after a run has stopped at a bad
+  /// record. They do not change how the earlier records are numbered.
   std::string stopping_records = {};
-  /// A text of `framing` that gives the same positions, so that the job may change from it: that of
-  /// --input tsv, if this run has tsv-escaped.
+  /// Another `framing.text` that is accepted as the last run's, because it gives the same
+  /// positions. If this run has --input tsv-escaped, it is the text for --input tsv.
   std::string earlier_framing = {};
-  /// The text of `framing` without --no-header. A job that has saved it accepts this run, and keeps
-  /// it saved, so that --no-header can serve for a single file.
+  /// The `framing.text` that this run would have without --no-header. If the job has saved this
+  /// text, the run is accepted and the saved text stays. So --no-header can serve for a single
+  /// file.
   std::string usual_framing = {};
 };
 
-/// Keeps the notes in memory up to date; the producer's checkpoint writes them to disk. It is for
-/// one thread. What the setters are given reaches the notes in the next update().
+/// Keeps the notes in memory up to date, on one thread; the producer writes them to disk. At the
+/// start of a run, parse() the old notes and compare the options. Before each checkpoint, call the
+/// setters, touch() the changed files, and call update(), which puts all that into the notes.
 class FileCheckpoint {
  public:
   /// What the notes say, with the late notes applied.
   struct Saved {
     std::vector<TrackedFile> files;
     std::optional<FileTracker::Times> times;  ///< It is nullopt if no run has saved anything.
-    std::vector<std::uint32_t> used_folders;  ///< See set_used_folders().
+    std::vector<std::uint32_t> used_folders;  ///< As given to set_used_folders().
     SavedValidation validation;
     LastEventTimes log_times;
     RemovedFiles removed;
     bool misses_files = false;  ///< A file that must be stored again is no longer tracked.
   };
   /// Returns nullopt if a file's note or the times are malformed, or a note is of an unknown kind.
-  /// `old_proof` says whether --after may trust an older release's claim that a file is all stored.
+  /// Older releases could leave out text without saving that fact. Unless `old_proof` is true, a
+  /// file that they stored therefore gets a keep reason, and --after does not delete it.
   [[nodiscard]] static std::optional<Saved> parse(const InputProgress::Notes& notes,
                                                   bool old_proof);
   // These two return a late note for the file with that TrackedFile::source.
@@ -93,17 +97,19 @@ class FileCheckpoint {
     return earlier_encodings_;
   }
 
-  /// Sets the checksums of the named paths and the folders of globs that have had a file. They
-  /// outlast the files, which --after forgets. Older releases ignore them.
+  /// Sets the checksums of the file arguments, and of the folders of globs, at which the job has
+  /// ever found a file. They are saved apart from the files, because --after forgets a file that it
+  /// removes. Older releases ignore them.
   void set_used_folders(const std::vector<std::uint32_t>& sums);
   void set_validation(const SavedValidation& saved) { validation_ = saved.words(); }
   void set_log_times(const LastEventTimes& times) { log_times_ = times.words(); }
   void set_removed(const RemovedFiles& files) { removed_ = files.words(); }
-  /// Makes the next update() rewrite the file's note. `file` must be an element of its vector.
+  /// Makes the next update() rewrite the file's note. `file` must be an element of the vector that
+  /// update() gets.
   void touch(const TrackedFile& file) {
     if (touched_) touched_->insert(&file);
   }
-  /// Makes it rewrite all of them. Call this whenever files are added to the vector or removed.
+  /// Makes the next update() rewrite every file's note. Call it after adding or removing files.
   void touch_all() { touched_.reset(); }
   /// Applies the late notes to `files`, and removes those notes.
   void apply_late_notes(std::vector<TrackedFile>& files);

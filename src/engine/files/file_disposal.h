@@ -25,21 +25,23 @@ class FileDisposal {
   /// arguments would match the moved files and so load them again.
   [[nodiscard]] Result<void> prepare(std::span<TrackedFile* const> files);
 
-  /// Returns whether --after concerns the file: an argument matches its present name, or it has
-  /// the hidden name. A rotation that no argument matches is left alone.
+  /// Returns whether --after concerns the file: an argument matches its present name, or it is
+  /// already named .spool-done.NAME. A rotation that no argument matches is left alone.
   [[nodiscard]] static bool applies_to(const TrackedFile& file);
-  /// Returns why a file that was read to its end must stay, in words for the user: it has a
-  /// KeepReason, or some of its text is in no record. Returns "" if it may go. `moved` says that it
-  /// would not be deleted, which some keep reasons allow.
+  /// Returns why a file that was read to its end must stay, in words for the user, or "" if it may
+  /// go. It must stay if it has a KeepReason, or if some of its text is in no record. Pass `moved`
+  /// if --after moves files instead of deleting them, because some keep reasons allow a move.
   [[nodiscard]] static std::string_view missing_proof(const TrackedFile& file, bool moved);
-  /// Returns why the file must never be disposed of, or "". This protects a file that is named by a
-  /// symbolic link, the files of a log directory, and spool's state files.
+  /// Returns why the file must never be deleted or moved, or "" if it is not protected. Protected
+  /// are a file that is named by a symbolic link, the files of a log directory, and spool's state
+  /// files.
   [[nodiscard]] static std::string_view protection(const TrackedFile& file, const OpenFile& open);
 
-  /// Deletes or moves a kLeaving file that has no missing_proof(), and sets it to Place::kGone. If
-  /// the file has changed or is open for writing, it is kept as by keep(), which is no error.
+  /// Deletes or moves the file, and sets it to Place::kGone. The file must be kLeaving and have no
+  /// missing_proof(). If it has changed or is open for writing, it stays as after keep(), and the
+  /// call still succeeds.
   [[nodiscard]] Result<void> dispose_of(TrackedFile& file, const FileText::Decoding& decoding);
-  /// Gives a hidden file its name back, and returns a kLeaving file to Progress::kStored.
+  /// Cancels a disposal: renames .spool-done.NAME back to NAME, and turns kLeaving into kStored.
   [[nodiscard]] static Result<void> keep(TrackedFile& file);
   /// Makes the deletions and moves durable. Call it before the files are forgotten.
   [[nodiscard]] Result<void> sync();

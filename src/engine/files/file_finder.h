@@ -1,8 +1,8 @@
 #pragma once
-/// Lists the files that `spool produce --resume` and `-f` have to consider: those that the
-/// arguments match, which are called named, and those that a named or tracked file may have been
-/// rotated to. FileTracker calls it in each scan, and decide_identities() works on the result. It
-/// reads no content.
+/// Lists the files that `spool produce --resume` and `-f` (--follow) have to consider, without
+/// reading their content. A file is called named if an argument matches it, and tracked if an
+/// earlier scan has recorded it. The list has the named files, the tracked files, and the possible
+/// rotations of both. FileTracker asks for it in each scan, and passes it to decide_identities().
 ///
 /// All paths are absolute and have their links resolved. A log's active path is where it is
 /// written, such as app.log for the rotation app.log.1.
@@ -19,7 +19,7 @@
 
 namespace spool {
 
-/// The file of UnloadedFiles has the resume file's name with this suffix.
+/// The resume file's name plus this suffix names the list of files that were seen but not loaded.
 inline constexpr const char* kSeenSuffix = ".seen";
 
 /// One file as a scan has found it.
@@ -34,11 +34,13 @@ struct FoundFile {
   FileVersion version;
   Naming naming = Naming::kNone;
   bool literal = false;  ///< An argument without wildcards names it.
-  // The rest is set only with kArgument. A named log's rotation has that log's last three fields.
-  std::uint16_t wild_folders = 0;  ///< How many folders `name` has from the first wildcard on.
-  std::uint32_t rank = 0;          ///< It orders the files as the command line does.
-  std::string name = {};           ///< The name as the user gave it, or as a glob matched it.
-  std::string active_path = {};    ///< It is `path`, unless the file is named as a rotation.
+  // The rest is set only with kArgument. If app.log and app.log.1 are both named, app.log.1 gets
+  // the `rank`, `name` and `active_path` of app.log.
+  /// The number of folders in `name` from the glob's first wildcard on: 1 for `in/*/a.log`.
+  std::uint16_t wild_folders = 0;
+  std::uint32_t rank = 0;        ///< It orders the files as the command line does.
+  std::string name = {};         ///< The name as the user gave it, or as a glob matched it.
+  std::string active_path = {};  ///< It is `path`, unless the file is named as a rotation.
 
   [[nodiscard]] bool named() const { return naming == Naming::kArgument; }
 };
@@ -50,8 +52,8 @@ struct FileSnapshot {
   FoundFiles found;   ///< The readable regular files.
   FoundFiles absent;  ///< The paths that the arguments give, but that lead to no readable file.
   /// Maps the path of a named file to the active path of the log that it may be a rotation of. It
-  /// has the files that keep an active path of their own, because they are in another folder or
-  /// have their number before the extension.
+  /// has only rotations such as old/app.log.1 (in another folder) and app.1.log (with the number
+  /// before the extension), whose `active_path` is not that of their log.
   std::map<std::string, std::string, std::less<>> logs;
 
   /// Returns the entry of `found`, or null.
@@ -80,14 +82,16 @@ class FileFinder {
 
   /// Returns whether an argument is, or matches, this absolute name, and --exclude does not.
   [[nodiscard]] bool covers(const std::string& absolute) const;
-  /// Returns the path of a rotation without its number or date, if a glob would match a log of that
-  /// name but not the rotation. That identifies a log that does not exist at the moment.
+  /// Returns the path of the log that `file` seems to be a rotation of, even if that log does not
+  /// exist now: app.log for app.log.1. Returns nullopt unless a glob, such as `*.log`, would match
+  /// the log's name but not the rotation's.
   [[nodiscard]] std::optional<std::string> expected_log(const TrackedFile& file) const;
-  /// Returns whether --exclude matches a file that no argument matches.
+  /// Returns whether --exclude matches `path`. Use it for files that are not named.
   [[nodiscard]] bool excludes(const std::string& path) const;
-  /// Lists the files. With `include_dormant`, it also searches for the tracked files that no
-  /// argument covers. Fails if a literal argument is not a regular file. Without -f, it also fails
-  /// if one cannot be read, unless it is merely missing and the job has had a file of that name.
+  /// Lists the files. With `include_dormant`, it also searches for the tracked files that this
+  /// run's arguments do not match. Fails if a literal argument (one without wildcards) is not a
+  /// regular file. Without -f, it also fails if a literal argument cannot be read. A missing file
+  /// is no error if the job has had a file of that name before.
   [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked,
                                           bool include_dormant);
   /// Returns whether `path` is the resume file or one of the files that spool keeps beside it.
@@ -102,8 +106,9 @@ class FileFinder {
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }
   /// Returns the folders that the last find() depended on, which -f watches.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
-  /// Returns checksums of the last 256 literal names and globs' folders that had a file, oldest
-  /// first. With --after they are saved, because the job forgets the files that it removes.
+  /// Returns checksums of the last 256 literal arguments and folders of globs at which a file was
+  /// found, oldest first. With --after they are saved, because the job forgets the files that it
+  /// removes, and their absence must not count as a mistake.
   [[nodiscard]] const std::vector<std::uint32_t>& used_folders() const { return used_folders_; }
 
  private:

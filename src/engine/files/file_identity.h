@@ -4,22 +4,24 @@
 /// decide_identities() in each scan, and applies the verdicts. The decision changes nothing, and
 /// reads files only through FileInspector.
 ///
-/// A file's identity is its inode and birth time. A file is named if an argument matches it. The
-/// rules apply in this order:
+/// A file's identity is its inode and birth time. A file is named if an argument matches it, and
+/// tracked if an earlier scan has recorded it. The rules apply in this order:
 ///
 /// 1. A file with a known identity is the same file, whatever its name, if it still has the stored
 ///    text.
-/// 2. A tracked file that rule 1 does not find is lost. It continues in a file that has all of its
-///    stored text, and whose name says that it is the same: in this order, a compressed,
-///    decompressed or rotated copy, a new file under the old name, or an editor's backup. After a
-///    move of the job, a restored copy counts as having the old name. A log that has a successor
-///    may also continue in a named file whose name begins with the log's stem (`app` for app.log).
-/// 3. A compressed, decompressed or rotated copy of a file that still exists is skipped, since it
-///    takes a while to make.
+/// 2. A tracked file that rule 1 does not find is lost. Reading continues in a file that has all of
+///    the stored text and a related name. The candidates, in order, are a compressed, decompressed
+///    or rotated copy; a new file under the old name; and an editor's backup. If the job was moved
+///    to another folder, a restored copy there counts as having the old name. If a newer file has
+///    taken over from the lost log, any named file with the log's stem (`app` for app.log) is a
+///    candidate.
+/// 3. A compressed, decompressed or rotated copy of a file that still exists is skipped, since the
+///    copy takes a while to make.
 /// 4. Any other file is new, if it is named or is a rotation that was made since the job began.
 ///
-/// With --resume --transaction (atomic files), a file that is not named is a rotation only once a
-/// tracked file of that name has been rotated, and further rules narrow rules 2 and 3.
+/// Atomic files are mostly uploads, so rules 2 and 3 are stricter for them (delivery_rules.h). A
+/// file that is not named then counts as a rotation only once a tracked file of that name has been
+/// rotated.
 ///
 /// An unclear file counts as new, and the user is told, because duplicate records can be removed.
 
@@ -88,8 +90,8 @@ class FileInspector {
   /// Returns whether a process is seen to have the file open for writing, or the file has changed
   /// since the snapshot.
   [[nodiscard]] virtual Result<bool> is_being_written(const FoundFile& file) = 0;
-  /// Is like is_being_written(), but may also be true for a file that changed recently and whose
-  /// writers cannot be seen.
+  /// Extends is_being_written(): the result may also be true for a file that changed recently and
+  /// whose writers cannot be seen.
   [[nodiscard]] virtual Result<bool> may_be_written(const FoundFile& file) {
     return is_being_written(file);
   }
@@ -102,7 +104,7 @@ class FileInspector {
 
 /// The options and times on which the decision depends. Times are nanoseconds since 1970.
 struct IdentityRules {
-  bool whole = false;         ///< With -w, each file is one record, so a grown file is a new one.
+  bool whole = false;         ///< With --whole, a file is one record, so a grown file is a new one.
   bool atomic_files = false;  ///< --resume --transaction stores each file whole or not at all.
   /// The files are written once and then left alone, so they are not treated as growing logs.
   bool finished = whole || atomic_files;
@@ -123,14 +125,16 @@ struct TrackedVerdict {
     kContinued,   ///< Rule 2 has found another file that continues it.
     kReplaced,    ///< A file that is still too short to compare has taken its path.
     kLost,        ///< No file has its text.
-    // The last two are only for an entry that is not begun().
+    // The last two are only for a tracked file of which no record can be in the target yet.
     kWaiting,  ///< It is the short file that has replaced another one.
     kDropped,  ///< Its file has turned out to continue or copy another one.
   };
-  /// What the file that continues it is. kCompressed has its last name, apart from any .gz or .zst.
-  /// kRotation is named as a rotation of its log. kShortCopy is a copy by copytruncate that lacks
-  /// the last of the stored text. kNewcomer is a new file at its active path. kBackup is named as
-  /// an editor's backup of it.
+  /// How the file in which reading continues relates to the tracked file:
+  /// - kCompressed: it has the tracked file's last name, apart from any .gz or .zst.
+  /// - kRotation: it is named as a rotation of the same log.
+  /// - kShortCopy: copytruncate has made it, and it lacks the end of the stored text.
+  /// - kNewcomer: it is a new file at the same active path.
+  /// - kBackup: it is named as an editor's backup of the tracked file.
   enum class Reason : std::uint8_t {
     kNone,
     kCompressed,
@@ -196,14 +200,15 @@ struct Identities {
                                                    const IdentityRules& rules,
                                                    FileInspector& inspector);
 
-/// Returns whether `found` begins with the head and the stored text of `file`, in this or an
-/// earlier encoding of the job. With `exactly`, no text may follow the stored text.
+/// Returns whether `found` begins with both the `head` and the `stored` text of `file`, in this
+/// run's encoding or an earlier one of the job. With `exactly`, no text may follow the stored text.
 [[nodiscard]] Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
                                       FileInspector& inspector);
 
 /// Applies rule 1 alone to `found`, which has the identity of `file`. Returns how much of the
-/// stored text is verified, or nullopt if `found` lacks it. Of a grown file, it compares only the
-/// head and the tail unless the inspector affords more. `whole` is that of IdentityRules.
+/// stored text is verified, or nullopt if `found` no longer has that text. If the file has grown
+/// and affords_check() is false, only the two ends of the stored text are compared. `whole` is
+/// --whole.
 [[nodiscard]] Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
                                                                          const FoundFile& found,
                                                                          bool whole,

@@ -11,11 +11,12 @@
 /// With -f it then waits for a change and begins another pass. A file that is truncated or replaced
 /// during a pass gives Errc::kDeleted internally, which only causes a new scan.
 ///
-/// An atomic file (--resume --transaction) is stored whole or not at all, so it is read only once
-/// its writer has finished, and checkpoints fall only between files. If it is bad or changes while
-/// it is read, its transaction is dropped and the command restarts, within the process, from the
-/// last checkpoint. It then leaves out the bad file, and keeps the records of each small file in
-/// memory until that file is accepted, so that further bad files need no restart.
+/// An atomic file (--resume --transaction) is stored whole or not at all. It is read only once its
+/// writer has finished, and checkpoints fall only between files. If the file is bad or changes
+/// while it is read, the transaction is dropped, and the command restarts within the process from
+/// the last checkpoint. After a restart for a bad file, the loader leaves that file out. It also
+/// holds the records of each small file in memory until the file is accepted, so that further bad
+/// files need no restart.
 
 #include <map>
 #include <memory>
@@ -41,9 +42,10 @@ inline constexpr std::int64_t kRecordIdleMs = 1000;
 /// Serves one attempt of the command, on one thread: call open(), and then run() once.
 class FileLoader {
  public:
-  /// A file on which the user's program has failed. While it is blocked, neither its rest nor any
-  /// later file of its log is loaded. Deleting it, or renaming it so that no argument matches it,
-  /// releases the log. With -f it is also tried again once it has changed and `retry_ms` has come.
+  /// A file on which the user's program has failed. While the file is blocked, its remaining text
+  /// and the later files of its log are not loaded. The user unblocks the log by deleting the file,
+  /// or by renaming it so that no argument matches it. With -f, the file is also tried again once
+  /// it has changed and `retry_ms` has come.
   struct FailedFile {
     std::string active_path;
     FileVersion version;  ///< This is the version on which the program failed.
@@ -80,9 +82,10 @@ class FileLoader {
   [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const Parts& parts);
 
   /// Loads the files until all are read (without -f) or the sink says to stop, and saves a last
-  /// checkpoint. `numbers` is null without --resume. Fails with Errc::kConflict if the options have
-  /// changed in a way that `signature` forbids. Without -f, it fails at the end if it has skipped a
-  /// file. The caller must get an error of the producer from the producer's finish().
+  /// checkpoint. `numbers` is null without --resume. Fails with Errc::kConflict if the options
+  /// differ from the last run's in a way that `signature` forbids. Without -f, it fails at the end
+  /// if it has skipped a file. To learn whether the producer has failed, call the producer's
+  /// finish().
   [[nodiscard]] Result<void> run(const OptionSignature& signature, RecordNumbers* numbers);
   /// Returns the TrackedFile::source of the atomic file whose transaction run() has dropped, if
   /// any. The caller must then restart the command.
@@ -90,10 +93,11 @@ class FileLoader {
     if (atomic_load_ != AtomicLoadState::kRestarting) return std::nullopt;
     return atomic_source_;
   }
-  /// Makes that file a FailedFile, for the attempt after the restart. Returns false if this error
-  /// was already reported for it.
+  /// Records that the user's program has failed on the file `source`, so that the file is blocked
+  /// after the restart. Returns false if this error was already reported for the file.
   [[nodiscard]] bool on_program_failure(std::int32_t source, const Error& why);
-  /// Returns the check that the parser of an atomic file's header feeds, or null in other modes.
+  /// Returns the object to which the CSV reader gives the first lines of an atomic file, so that a
+  /// wrong header is noticed. Returns null unless files are atomic.
   [[nodiscard]] HeaderCheck* header_check() {
     return options_.atomic_files ? &validator_.header_check() : nullptr;
   }
@@ -144,9 +148,10 @@ class FileLoader {
   FileLoader(const Parts& parts, FileCheckpoint::Saved saved);
   [[nodiscard]] bool is_skipping() const { return phase_ != Phase::kLoading; }
   [[nodiscard]] bool in_atomic_load() const { return atomic_load_ != AtomicLoadState::kNone; }
-  /// Gives the file a FieldEvidence, by which --after notices a mistyped --where or --jq.
+  /// Starts to record which fields of --where and --jq occur in the file's records (its evidence),
+  /// so that --after notices a mistyped expression.
   void begin_evidence(TrackedFile& file);
-  /// Sets TrackedFile::lacks_data from that evidence. `waits` allows waiting for the program.
+  /// Sets TrackedFile::lacks_data from that evidence. With `waits`, it may wait for the program.
   void update_lacks_data(TrackedFile& file, bool waits);
   /// Saves the files' positions. Does nothing without --resume, or while --skip-existing skips.
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
@@ -244,7 +249,8 @@ class FileLoader {
   [[nodiscard]] Result<std::vector<TrackedFile*>> scan_all();
   /// Returns the files that may need work, in the order to read them.
   [[nodiscard]] Result<std::vector<TrackedFile*>> scan(const WrittenPaths& written);
-  // These two, and follows_unfinished_rotation(), keep a log's records in order across a rotation.
+  // The next two, and follows_unfinished_rotation(), keep a log's records in order across a
+  // rotation.
   [[nodiscard]] bool is_ending_rotation(const TrackedFile& file) const;
   [[nodiscard]] bool waits_for_rotation(TrackedFile& file, std::int64_t now_ms);
   [[nodiscard]] Result<void> fingerprint_all(const std::vector<TrackedFile*>& files,
@@ -263,7 +269,7 @@ class FileLoader {
   [[nodiscard]] Result<void> check_signature(const OptionSignature& signature);
 
   const FileOptions& options_;
-  const bool whole_;  ///< Each file is one record (-w).
+  const bool whole_;  ///< Each file is one record (--whole).
   const bool decompresses_;
   Framer& framer_;
   // The next six are the interfaces of Parts::sink.

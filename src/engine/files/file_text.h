@@ -18,7 +18,7 @@
 namespace spool {
 
 /// Identifies a file across renames. All zero stands for no file. A remount can change the device
-/// number; see update_devices().
+/// number, and so the ID of a file that has no creation time.
 struct FileId {
   std::uint64_t inode = 0;
   /// The creation time in nanoseconds, or the device number if the file system has no such time.
@@ -70,9 +70,9 @@ class OpenFile {
   [[nodiscard]] std::string present_path() const;
   /// Flushes the file to disk, and ignores any error.
   void sync() const;
-  /// Flushes the whole file system, which is faster for many files, unless its device is in
-  /// `synced`, and adds it there. On a network file system, or after an error, it calls sync()
-  /// instead.
+  /// Flushes the file's whole file system, which is faster than a sync() of many files. `synced`
+  /// has the devices that need no further flush, and this one is added. On a network file system,
+  /// or after an error, it calls sync() instead.
   void sync_file_system(std::set<std::uint64_t>& synced) const;
 
  private:
@@ -80,9 +80,9 @@ class OpenFile {
   const std::string path_;
 };
 
-/// Returns a name of the file `id` for messages. It tries `name`, then `path`, where the file was
-/// last seen, then `open`, which may be null, and then the folder of `path`. It falls back on
-/// `path`.
+/// Returns the present name of the file `id`, for messages. It tries, in order: `name`; `path`,
+/// where the file was last seen; the path of `open`, unless that is null; and the other files in
+/// the folder of `path`. Returns `path` if none of them is the file.
 [[nodiscard]] std::string present_name(FileId id, const std::string& name, const std::string& path,
                                        const OpenFile* open);
 
@@ -98,8 +98,8 @@ struct TextChecksum {
   auto operator<=>(const TextChecksum&) const = default;
 };
 
-/// A cache of the latest places at which FileText can resume the conversion of each file to UTF-8,
-/// so that it reaches the end of a log without converting all of it. It is for one thread.
+/// Caches recent points at which FileText can resume converting each file to UTF-8, so that it
+/// reaches the end of a log without converting all of it. It is for one thread.
 struct TextIndex {
   struct Entry {
     std::int64_t file_position = 0;
@@ -115,8 +115,9 @@ class FileText {
   struct Decoding {
     bool decompress = false;  ///< A file that begins like gzip or zstd is decompressed.
     TextDecoder::Options text = {};
-    bool keeps_archives = false;  ///< An archive that is not decompressed is not converted either.
-    TextIndex* index = nullptr;   ///< It may be null, and must otherwise outlive the FileText.
+    /// A file in a binary format that is not decompressed, such as zip, is not converted to UTF-8.
+    bool keeps_archives = false;
+    TextIndex* index = nullptr;  ///< It may be null, and must otherwise outlive the FileText.
   };
   static constexpr std::size_t kTailBytes = 1024;
 
@@ -136,17 +137,17 @@ class FileText {
   /// Returns the first `bytes` of text, or as many as precede the end or corrupt data. It must be
   /// the first call that reads.
   [[nodiscard]] Result<std::string> start(std::size_t bytes);
-  /// Moves forward to `position`, and returns up to kTailBytes of the text before it, or less if
-  /// the text ends first. It seeks where it can, unless `all` is given, which it extends with every
-  /// byte on the way. Fails with Errc::kCancelled on a signal.
+  /// Moves forward to `position`, or to the end if that comes first. Returns up to kTailBytes of
+  /// the text just before there. If `all` is given, every skipped byte is read and added to that
+  /// checksum; otherwise it seeks where it can. Fails with Errc::kCancelled on a signal.
   [[nodiscard]] Result<std::string> skip_to(std::int64_t position, TextChecksum* all = nullptr);
   /// Fails if a compressed file is truncated. Call it after read() has returned 0.
   [[nodiscard]] Result<void> end() const {
     return decompressor_ ? decompressor_->end() : Result<void>();
   }
-  /// Returns why the encoding seems wrong for the text that was read and not skipped, or "". The
-  /// text may have a bad character, or look like UTF-8, which is then checked for the rest of the
-  /// file too.
+  /// Returns why the encoding seems wrong, or "" if it seems right. Only text that was read, not
+  /// skipped, counts. The reason is a bad character, or that converted bytes look like UTF-8
+  /// already. Before it reports the latter, it checks that the rest of the file is UTF-8 too.
   [[nodiscard]] Result<std::string> encoding_problem();
   /// Returns whether the bytes so far are valid UTF-8, although they are converted as something
   /// else.

@@ -21,13 +21,13 @@
 
 namespace spool {
 
-/// One thread uses it. scan() and forget() invalidate all pointers into files().
+/// One thread uses the tracker. scan() and forget() invalidate all pointers into files().
 class FileTracker {
  public:
   struct Options {
     FileFinder::Options finder;
     FileText::Decoding decoding;
-    bool whole = false;  ///< With -w, each file is one record, so a grown file is a new one.
+    bool whole = false;  ///< With --whole, a file is one record, so a grown file is a new one.
     /// A file is finished after so long without a change.
     std::optional<std::int64_t> settle_ms;
     RecordCounters* counters = nullptr;  ///< It counts lost files, and must not be null.
@@ -48,21 +48,22 @@ class FileTracker {
   /// Lists the files without tracking them, and fails as FileFinder::find() does, as for a literal
   /// argument that cannot be read.
   [[nodiscard]] Result<void> check_arguments();
-  /// Updates files(), and returns those to read: the files in scope that exist or are held open.
-  /// They are in the order of the arguments, with the rotations of a log before it, oldest first.
-  /// Fails on a signal, on a loss under --strict, or if the files change under 1,000 tries in a
-  /// row.
+  /// Updates files(), and returns the files to read: those that this run's arguments cover, and
+  /// that exist or are held open. They are in the order of the arguments, and a log's rotations
+  /// precede the log, oldest first. Fails on a signal, on lost text under --strict, or if the files
+  /// change during each of 1,000 tries in a row.
   [[nodiscard]] Result<std::vector<TrackedFile*>> scan();
-  /// Is a cheap scan() for -f. It updates and returns only the files at the `written` paths, and
-  /// ignores paths that the last scan did not find. Returns nullopt if a file may have done more
-  /// than grow, so that scan() is needed.
+  /// Updates and returns only the files at the `written` paths, as a cheap substitute for scan()
+  /// with -f. Ignores paths that the last scan did not find. Returns nullopt if a file may have
+  /// done more than grow, so that scan() is needed.
   [[nodiscard]] std::optional<std::vector<TrackedFile*>> scan_written(
       const std::set<std::string>& written);
   /// Removes files from files().
   void forget(const std::function<bool(const TrackedFile&)>& which);
   /// Returns all tracked files in the order in which they were first seen, except that a rotation
-  /// precedes the unread later files of its log. A scan drops a file that is gone and closed if it
-  /// was never begun or --after removed it. Of the other such files, it keeps the last 1,000.
+  /// precedes the unread later files of its log. Of the files that are gone and no longer open, the
+  /// last 1,000 stay in the list. But a scan drops such a file at once if its loading never began
+  /// or --after removed it.
   [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
   /// Returns the TrackedFile::source of each file that was added since the last call. A forgotten
   /// file may have had the same number.
@@ -75,17 +76,19 @@ class FileTracker {
   /// Returns the active path of the file's log, even for a rotation that is tracked under a path of
   /// its own, as in another folder. The result is valid until the next scan.
   [[nodiscard]] std::string_view log_of(const TrackedFile& file) const;
-  /// Sets `lead` from the first 4 KiB of an atomic file that is still being written, so that its
-  /// rotation can be recognized. Does nothing for any other file, or for one that is begun().
+  /// Saves a checksum of up to 4 KiB of an atomic file that is still being written in `file.lead`,
+  /// so that the file's rotation can be recognized. Does nothing if the file is not atomic, or if
+  /// its loading has begun.
   void remember_unfinished_start(TrackedFile& file, const OpenFile& open) const;
   /// Sets the `line_hashes` of an atomic file that was rolled back, so that a scan can warn if
-  /// other text overwrites it. Does nothing with -w, or for a file that is begun().
+  /// other text overwrites it. Does nothing with --whole, or if records of the file may be in the
+  /// target.
   void remember_refused_lines(TrackedFile& file) const;
-  /// Returns the active path of another tracked file of which this compressed file may be a
-  /// rotation, by its name alone.
+  /// Returns the active path of the log that this compressed file is named as a rotation of, such
+  /// as app.log for app.log.1.xz. Returns nullopt if no other tracked file is such a log.
   [[nodiscard]] std::optional<std::string> log_of_archive(const TrackedFile& file) const;
-  /// Returns whether the last scan skipped a copy of the file that an argument matches. Without the
-  /// file, that copy would be loaded as new.
+  /// Returns whether the last scan skipped another file as a copy of `file`, although an argument
+  /// matches that copy. If `file` were removed, the copy would be loaded as new.
   [[nodiscard]] bool has_named_copy(const TrackedFile& file) const {
     return copied_paths_.contains(file.path);
   }
@@ -102,12 +105,14 @@ class FileTracker {
     return inspector_.decoding(file.path, file.path == file.active_path, file.earlier_encoding);
   }
   [[nodiscard]] DiskInspector& inspector() { return inspector_; }
-  /// Returns whether a new file whose text begins with `start` may be about to replace another one,
-  /// as with sed -i. That is only true with -f, and within a second of its last change.
+  /// Returns whether a new file, whose text begins with `start`, may be a temporary file that is
+  /// about to replace a tracked one, as with sed -i. That is only true with -f, and within a second
+  /// of the new file's last change.
   [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;
-  /// Returns whether the file was rotated and can get no more text: it has not grown since the
-  /// scan, and either a later file of its log has text or no process has it open for writing. Where
-  /// writers cannot be seen, 5 seconds without a change count instead.
+  /// Returns whether the file was rotated and can get no more text. It must not have grown since
+  /// the scan. In addition, a later file of its log must have text, or no process may have the file
+  /// open for writing. Where writers cannot be seen, 5 seconds without a change stand for the
+  /// latter.
   [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
 
  private:

@@ -30,7 +30,8 @@ class FileValidator {
     bool run_is_counted = false;  ///< SavedValidation::ExpectedColumns::runs includes this run.
     /// The files in which this process has found a header but no row so far. Only --after fills it.
     std::set<FileId> header_only;
-    /// The atomic files since the last review_backlog(), if --after meets retention.bytes.
+    /// The atomic files that were stored since the last review_backlog(). It is filled only with
+    /// --after, and only if the topic has retention.bytes.
     std::map<FileVersion, LoadStats> backlog;
   };
   /// What FileLoader must do about a file.
@@ -57,8 +58,9 @@ class FileValidator {
 
   /// Returns what each checkpoint must save: the job's usual headers, and why files were kept.
   [[nodiscard]] const SavedValidation& saved() const { return saved_; }
-  /// Forgets the files that are not in `all`, and lets --skip-lines confirm the guessed header of a
-  /// stored file in `found`. Call it after each scan for input files.
+  /// Call this after each scan for input files. It forgets the files that are not in `all`. If a
+  /// file in `found` was stored with a guessed header, and this run's --skip-lines points to the
+  /// same line, that header becomes confirmed.
   void on_scan(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
 
   // The next two serve any file that is being read, atomic or not.
@@ -66,9 +68,10 @@ class FileValidator {
   /// such a reason, and the first row clears it.
   [[nodiscard]] KeepReason on_parsed(const TrackedFile& file,
                                      const TextParser::ParseProgress& parsed);
-  /// Decides about a problem in the text. With --after or --strict, an atomic file is refused, with
-  /// the hints of `what`. Otherwise the user is warned and the keep reason is added, unless an
-  /// earlier run refused this version for that reason, so that the user now stores it on purpose.
+  /// Decides about a problem in the text, which `what` describes. With --after or --strict, an
+  /// atomic file is refused. In all other cases the user is warned, and the file gets
+  /// `keep_reason`. The reason is left out if an earlier run refused the same version of the file
+  /// for it, because the user is then storing the file on purpose.
   [[nodiscard]] Verdict on_problem(const TrackedFile& file, KeepReason keep_reason,
                                    const Diagnostic& what, bool is_atomic);
 
@@ -79,12 +82,12 @@ class FileValidator {
   /// Returns whether earlier text of this file was already stored at begin().
   [[nodiscard]] bool is_appended() const { return current_.is_appended; }
   /// Validates the whole file. `has_record` says whether its text had a record, stored or not.
-  /// - A line that is clearly the wrong header, or records that have all expired, are handled as by
-  ///   on_problem().
-  /// - A header with none of the expected columns refuses the file only with --strict.
-  /// - A new file of which a seemingly mistyped --where or --jq leaves nothing is refused, if
-  ///   --after would delete it.
-  /// - A guessed header, some expired records, or more than retention.bytes only give a keep
+  /// - If the wrong line was clearly taken as the header, or all records are older than
+  ///   retention.ms, on_problem() decides.
+  /// - If the header has none of the job's usual column names, only --strict refuses the file.
+  /// - If --where or --jq seems mistyped and leaves no record of a new file, the file is refused,
+  ///   provided that --after would delete it.
+  /// - A guessed header, some expired records, or a size above retention.bytes only give a keep
   ///   reason, which review() can clear.
   [[nodiscard]] Verdict end(const TrackedFile& file, const LoadStats& stats, bool has_record);
   /// What the user is told about a rollback.
@@ -97,8 +100,9 @@ class FileValidator {
   [[nodiscard]] Refusal refuse(const TrackedFile& file, Error why);
 
   // --after calls the rest in this order, before it deletes or moves stored files.
-  /// Returns the atomic files that later ones in the backlog may push out of the topic by
-  /// retention.bytes, with their new keep reasons. `files` must be in the order of loading.
+  /// Finds the atomic files whose records retention.bytes may delete to make room for the files
+  /// that were stored after them. It considers those stored since the last call, and returns each
+  /// with its new keep reason. `files` must be in the order of loading.
   [[nodiscard]] std::vector<std::pair<TrackedFile*, KeepReason>> review_backlog(
       const std::vector<TrackedFile*>& files);
   struct Review {
@@ -106,8 +110,9 @@ class FileValidator {
     bool has_changed = false;  ///< The keep reason or saved() may have changed.
     Hints remedies = {};
   };
-  /// Checks whether a stored atomic file's keep reason still holds. It ends when the user raises
-  /// the retention or confirms the header, or when other files store rows under its lone header.
+  /// Checks whether a stored atomic file's keep reason still holds. The reason ends when the user
+  /// raises the retention or confirms a guessed header. For a file with only a header, it ends when
+  /// another file has stored rows under the same header.
   [[nodiscard]] Review review(const TrackedFile& file, const RetentionRisk& retention_risk);
   /// Returns why --after must keep the file, in words for the user, or "" if all of it is known to
   /// be stored. --after move accepts some keep reasons that deletion does not.

@@ -1,7 +1,13 @@
 #pragma once
 /// Works out what became of each input file of `spool produce --resume` or `-f` in one scan. This
 /// is the implementation of decide_identities(), which file_identity.cc and archived_logs.cc share.
-/// file_identity.h states the four rules, and rotation_rules.h has the tests of names and times.
+/// It applies the four rules of file_identity.h:
+/// 1. A file with a known inode and the stored text is the same file.
+/// 2. A tracked file that is not found so is lost, and may continue in a file with a related name
+///    and the stored text.
+/// 3. A copy of a file that still exists is skipped.
+/// 4. Any other file is new, if it is named (an argument matches it) or was rotated since the job
+///    began.
 ///
 /// A log's active path is where it is written, such as app.log, and its generations are the files
 /// that have been there in turn. The owner of a found file is the tracked file that it is or
@@ -17,8 +23,9 @@
 
 namespace spool {
 
-/// An object makes one decision, and borrows its arguments. Rule 1 leaves some tracked files lost
-/// and some found files in `unknown_`. Rule 2 pairs those, and rules 3 and 4 decide the rest.
+/// Makes one decision: construct it and call run(). It borrows its arguments. Rule 1 leaves some
+/// tracked files lost and some found files in `unknown_`. Rule 2 pairs the lost files with unknown
+/// ones, and rules 3 and 4 decide about the unknown files that remain.
 class IdentityDecision {
  public:
   IdentityDecision(const std::vector<TrackedFile>& files, const ActivePathIndex& active_paths,
@@ -87,7 +94,7 @@ class IdentityDecision {
   void continue_in(const TrackedFile& file, const FoundFile& found, Reason reason);
   /// Drops the entry, if any, that was made for a file before its text showed what it is.
   void disown(const FoundFile& found);
-  /// Adds what the place of a tracked file shows about its log to the last three sets below.
+  /// Updates `rotation_folders_`, `rotated_` and `copytruncated_` from where a tracked file is now.
   void remember_rotation(const TrackedFile& file);
   /// Fills those sets from all files, for rules 3 and 4.
   [[nodiscard]] Result<void> find_rotated_names();

@@ -10,18 +10,24 @@
 
 namespace spool {
 
-/// Compares a job that loads files. The input overlaps if the arguments match a file that begins
-/// with the same text as one that the other job has begun, and has its path or a name that extends
-/// it, as a rotation does. One such file is enough, and an unreadable file does not count. The
-/// result is then kSameOptions if all three groups of `signature` match, or else kSameInput.
-/// Otherwise, or if the saved notes are not those of a file load, it is kOtherInput.
+/// Compares a new job that loads files with the other job. The two share input if at least one
+/// readable file meets all these conditions:
+/// - The new job's arguments match the file.
+/// - Its path is that of a file which the other job has begun to load, or extends that path, as
+///   app.log.1 extends app.log.
+/// - It begins with the same text as the other job's file did.
+///
+/// Returns kOtherInput if there is no such file, or the other job does not load files. Otherwise
+/// returns kSameOptions if the `framing`, `records` and `contents` of `signature` all equal the
+/// saved ones, and kSameInput if any of them differs.
 [[nodiscard]] JobOverlap overlap_of_load(const FileOptions& options,
                                          const OptionSignature& signature,
                                          const FileText::Decoding& decoding,
                                          const ResumeState& saved);
 
-/// Compares a job with --cursor-from. Only its command and options, which are in `identity`, tell
-/// what it reads. Returns kSameOptions if they match and the other job has stored a record, or else
+/// Compares a new job that reads a command's output (--cursor-from) with the other job. `identity`
+/// has the command and the options, which are all that tells what such a job reads. Returns
+/// kSameOptions if they equal the saved ones and the other job has stored a record, or else
 /// kOtherInput. Older releases saved no options, and then the command alone decides.
 [[nodiscard]] JobOverlap overlap_of_cursor_job(const std::vector<SavedFact>& identity,
                                                const ResumeState& saved);

@@ -16,9 +16,10 @@ struct RotationGap {
   const FoundFile* first_new = nullptr;     ///< The oldest rotation that is new in this scan.
 };
 
-/// Returns a gap for each log that has new rotations, but none of whose tracked files was found.
-/// Call it before `identities` is applied to `files`, into which the result points. `finished` says
-/// that the files may be uploads, so that a number or a date alone does not make a rotation.
+/// Returns a gap for each log that has new rotations while all of its tracked files are lost.
+/// `identities` has this scan's verdicts; call this before they are applied to `files`, into which
+/// the result points. Pass `finished` if the files are written once, as uploads are. A number or a
+/// date in a name is then not enough to make a file a rotation.
 [[nodiscard]] std::vector<RotationGap> find_rotation_gaps(const std::vector<TrackedFile>& files,
                                                           const ActivePathIndex& active_paths,
                                                           const FileSnapshot& snapshot,

@@ -15,12 +15,15 @@
 
 namespace spool {
 
-/// It is for the producer's thread. A `file` is a TrackedFile::source. A `source` is the index of
-/// that file's entry in the ResumeFile, which holds the number of its next record.
+/// Call add() once for each file, select() before each reading, and send() or send_delimited() for
+/// its records, all on the producer's thread. Two kinds of ID occur. A `file` is the loader's ID of
+/// an input file (TrackedFile::source). A `source` is the index of that file's entry in the
+/// ResumeFile, which holds the number of the file's next record.
 class RecordNumbers {
  public:
-  /// Returns the number of the last record of a source whose results are stored. It is given only
-  /// with a program, whose results are saved with their partitions, so nothing is seeded then.
+  /// Returns the number of a source's last record whose results are stored, or nullopt if there is
+  /// none. The function is empty unless the command runs a program. A program's results are saved
+  /// with their partitions, so the partitioner is not seeded then.
   using Processed = std::function<std::optional<Offset>(std::int32_t source)>;
   /// Borrows `file` and `topic`.
   RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed processed);
@@ -28,7 +31,7 @@ class RecordNumbers {
   /// Gives the file a source whose numbers start at 0, unless it has one. A checkpoint must have
   /// that source before any record of the file is committed.
   void add(std::int32_t file);
-  /// Makes the records that follow the next ones of this file, which must have been added.
+  /// Chooses the file to which the following records belong. The file must have been added.
   void select(std::int32_t file);
   /// Returns whether the target has records of the file that this run has not sent again yet. The
   /// overload without an argument is for the selected file.
@@ -36,29 +39,33 @@ class RecordNumbers {
   [[nodiscard]] bool is_ahead() const {
     return stored_end(selected_) > file_.source(selected_).next;
   }
-  /// Skips the numbers of those records, because they will never be sent again.
+  /// Skips the numbers of the records that make is_ahead() true. Call it if they will never be
+  /// resent.
   void abandon(std::int32_t file);
 
   /// Returns the source and the number of the next record.
   [[nodiscard]] std::pair<std::int32_t, Offset> upcoming() { return {selected_, next()}; }
-  /// Uses up numbers. The two functions that send call this themselves.
+  /// Uses up the next `records` numbers. send() and send_delimited() call this themselves.
   void advance(std::int64_t records);
-  /// Returns whether a record that the topic's configs refuse uses up a number. It does not in a
-  /// run that must match what an interrupted run of 0.4.0 or earlier has stored.
+  /// Returns whether a record that the topic's configs refuse uses up a number. That is false only
+  /// while resuming an interrupted run of release 0.4.0 or earlier, whose numbers must be matched.
   [[nodiscard]] bool counts_refused() const { return counts_refused_; }
 
-  /// Returns whether this run must match what an interrupted run of 0.9.0 or earlier has stored of
-  /// a CSV table, and so refuse the same rows. Otherwise the job adopts today's rules for good.
+  /// Returns whether this run must refuse the same CSV rows as release 0.9.0 and earlier, because
+  /// it resumes an interrupted run of such a release. If not, the job adopts today's rules for
+  /// good.
   [[nodiscard]] bool keeps_old_table_rules();
 
   /// Makes `from` the file's next number again, after a rollback of records that were never sent.
   void rewind_to(std::int32_t file, Offset from) { file_.source(source_of(file)).next = from; }
 
-  /// It holds the records of an atomic file that may be rolled back. While it is active, send()
-  /// puts records there, and send_delimited() accepts none.
+  /// Holds the records of an atomic file in memory, so that the file can be rolled back. While this
+  /// buffer is active, send() puts records into it, and send_delimited() accepts none.
   DeferredRecords deferred;
 
-  // These two number their records, and call the functions of TopicProducer with the same names.
+  // These two number their records and pass them to the TopicProducer. send() takes one record, and
+  // returns false if the producer has failed. send_delimited() takes a block of plain lines, and
+  // returns how much of it was taken.
   [[nodiscard]] bool send(TopicProducer& topic, PartitionId partition, ProducerRecord& record);
   [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
       std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,

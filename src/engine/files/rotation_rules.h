@@ -1,8 +1,8 @@
 #pragma once
-/// What names and times alone say about whether one input file of `spool produce` may be the
-/// rotation or the copy of another. decide_identities() compares the text of two files only if
-/// these rules relate them. Equal text is never enough, because daily exports begin alike, as do
-/// the logs of a job that repeats itself. Nothing here reads a file's content.
+/// Judges by names and times alone whether one input file of `spool produce` may be the rotation or
+/// the copy of another. decide_identities() compares the text of two files only if these rules
+/// relate them. Equal text is never enough, because daily exports begin alike, as do the logs of a
+/// job that repeats itself. Nothing here reads a file's content.
 ///
 /// A log's active path is where it is written, such as app.log, and its generations are the files
 /// that have been there in turn. With copytruncate, logrotate copies the log and then empties it,
@@ -48,8 +48,9 @@ enum class TimePrecision : std::uint8_t {
 /// older. After copytruncate, logrotate gives that copy the mtime that the log had when the
 /// rotation began, and only its birth time shows that it was made later.
 [[nodiscard]] bool is_compressed_log(const FoundFile& found, const TrackedFile& log);
-/// Returns whether `found` may in the same way have been compressed from the uncompressed rotation
-/// at `path`, whose version is `copy`.
+/// Returns whether `found` may have been compressed from the uncompressed rotation at `path`,
+/// although the mtime of `found` is older, as in is_compressed_log(). `copy` is that rotation's
+/// version.
 [[nodiscard]] bool is_compressed_rotation(const FoundFile& found, std::string_view path,
                                           const FileVersion& copy,
                                           const ActivePathIndex& active_paths,
@@ -69,9 +70,10 @@ struct LostFile {
   /// The rotation number that the log's previous generation has now. This file's is one less.
   std::optional<int> predecessor_number = {};
 
-  /// These set the two fields above, and are called for the log's other tracked files, oldest
-  /// first. `now` is where that file was found by its inode, or null. They are needed because a
-  /// writer may append to a rotated file until it reopens its log, which changes the mtime.
+  /// These set `predecessor_number` and `succeeded_ns`. Call them for the log's other tracked
+  /// files, oldest first. `now` is where the other file was found by its inode, or null. The lost
+  /// file's own mtime is not enough, because a writer may append to a rotated file until it reopens
+  /// its log.
   void remember_predecessor(const TrackedFile& earlier, const FoundFile* now);
   void remember_successor(const TrackedFile& later, const FoundFile* now);
 
@@ -80,26 +82,27 @@ struct LostFile {
   [[nodiscard]] bool was_at_active_path() const;
 };
 
-/// Returns how `found` may continue `lost`, or Reason::kNone if it cannot. The result is never
-/// kShortCopy or kBackup. `was_archive` says that the user has decompressed `found` from a format
-/// that spool cannot read.
+/// Returns how `found` may relate to `lost` so that reading can continue in it: as a compressed
+/// copy, a rotation, or a new file at the active path (kNewcomer). Otherwise returns Reason::kNone.
+/// Pass `was_archive` if the user has decompressed `found` from a format that spool cannot read.
 [[nodiscard]] TrackedVerdict::Reason continuation_reason(const LostFile& lost,
                                                          const FoundFile& found,
                                                          bool was_archive = false);
 /// Returns whether `path` is named as a rotation of the log, as app.log.1 and app.1.log are.
 [[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view active_path);
-/// Does the same for any folder. In another folder, a `.gz` or `.zst` alone does not count.
+/// Does the same for any folder: old/app.log.1 counts for app.log, but old/app.log.gz does not.
 [[nodiscard]] bool is_rotation_anywhere(std::string_view path, std::string_view active_path);
-/// A rotator begins with numbers up to this one, and compresses a rotation before it exceeds them.
+/// The highest number that a first, uncompressed rotation is assumed to have, as in app.log.9.
 inline constexpr int kFirstRotationsMax = 9;
-/// Returns the path without its rotation number, if that is at most kFirstRotationsMax and the name
-/// is not a compressed one. Otherwise returns an empty string.
+/// Returns `app.log` for `app.log.1`. Returns "" if the path is compressed, has no rotation number,
+/// or has one above kFirstRotationsMax.
 [[nodiscard]] std::string base_of_first_rotation(std::string_view path);
-/// Returns whether `path` names such an early `rotation` compressed and with a higher number, as
-/// `app.log.2.gz` does for `app.log.1`.
+/// Returns whether `path` names `rotation` compressed and with a higher number, as `app.log.2.gz`
+/// does for `app.log.1`. That is only true if `rotation` has a base_of_first_rotation().
 [[nodiscard]] bool is_renumbered_archive(std::string_view path, std::string_view rotation);
-/// Returns FileSnapshot::logs. If logs in several folders have the right name, the one whose path
-/// is most alike counts, and none if there is a tie.
+/// Maps named files such as old/app.log.1 and app.1.log to the active path of their log, for
+/// FileSnapshot::logs. If several folders have a log of that name, the most similar path wins.
+/// After a tie, the file gets no entry.
 [[nodiscard]] std::map<std::string, std::string, std::less<>> propose_logs(
     const std::vector<TrackedFile>& tracked, const FileSnapshot& snapshot);
 /// Puts found files in the order to read them: rotations before active logs, and each by mtime.
@@ -120,7 +123,8 @@ class RelocatedFiles {
   /// It borrows both arguments.
   RelocatedFiles(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
   /// Returns the named file that now stands for the active path of `file`, which is one of `files`.
-  /// That is the one that shares the most trailing folders. Returns null if none fits or two tie.
+  /// Of several candidates, it takes the one whose path ends in the most folders of the old path.
+  /// Returns null if none fits or two tie.
   [[nodiscard]] const FoundFile* find(const TrackedFile& file) const;
 
  private:
@@ -136,10 +140,10 @@ class RelocatedFiles {
 
 /// Returns whether the name ends in `.xz`, `.bz2` or `.lz4`, which spool cannot decompress.
 [[nodiscard]] bool is_archive_name(std::string_view path);
-/// Returns the file with such a suffix that `file` may have been decompressed from, or null.
+/// Returns the .xz, .bz2 or .lz4 file that `file` may have been decompressed from, or null.
 [[nodiscard]] const FoundFile* find_archive(const FoundFile& file, const FileSnapshot& snapshot);
-/// Returns what the user has decompressed from such a file of which nothing is stored, such as
-/// `a.log` for `a.log.xz`, or null. The two must have the same mtime.
+/// Returns the file that the user has decompressed from `archive`, such as `a.log` for `a.log.xz`.
+/// Returns null unless the two have the same mtime and nothing of `archive` is stored.
 [[nodiscard]] const FoundFile* find_decompressed(const TrackedFile& archive,
                                                  const FileSnapshot& snapshot);
 

@@ -26,20 +26,22 @@ class SavedValidation {
     /// accepted the problem, so that reason does not keep the file.
     std::optional<std::int64_t> refused_for = {};
     // The rest are for a stored file. Its keep reason ends once all these conditions are met.
-    /// The file has only this header, which must be a usual one.
+    /// The file has this header and no row. The header must appear in usual_headers().
     std::optional<std::int64_t> header = {};
-    /// --skip-lines must confirm this guessed number of lines.
+    /// spool has guessed that this many lines precede the header. --skip-lines must confirm that.
     std::optional<std::int64_t> skip_lines = {};
     /// retention.ms must cover this timestamp.
     std::optional<std::int64_t> oldest_ms = {};
-    /// The topic's log start offsets must sum to at most this.
+    /// The topic's log start offsets must sum to at most this, so that no record of the file is
+    /// gone.
     std::optional<std::int64_t> deleted = {};
     /// retention.bytes must be at least this.
     std::optional<std::int64_t> bytes = {};
   };
 
-  /// The columns of a job that has had only one header. Once enough runs have stored rows under it,
-  /// FileValidator expects one of its names in every header. A second usual header resets this.
+  /// The column names of a job whose files have all had the same header. Once three runs have
+  /// stored rows under that header, FileValidator expects at least one of `names` in every file's
+  /// header. A second entry in usual_headers() resets this.
   struct ExpectedColumns {
     std::int64_t runs = 0;
     std::int64_t skip_lines = -1;  ///< The last counted run had this --skip-lines, or -1 for none.
@@ -57,17 +59,17 @@ class SavedValidation {
   void add_usual_header(std::uint32_t header);
   /// Returns the last 256 headers that the user has confirmed, as with --skip-lines.
   [[nodiscard]] const std::vector<std::uint32_t>& confirmed_headers() const { return confirmed_; }
-  /// Adds the header to both lists.
+  /// Adds the header to both usual_headers() and confirmed_headers().
   void confirm_header(std::uint32_t header);
 
-  /// Returns an empty Review unless one was set for the same file, size and modification time.
+  /// Returns what set_review() saved for the same file, size and mtime, or else an empty Review.
   [[nodiscard]] Review review(const FileVersion& version) const;
   void set_review(const FileVersion& version, const Review& review);
   /// Converts the keys of older releases, which included the device number of a file without a
   /// birth time. Call it after the last parse_word().
   void upgrade_keys(const std::vector<TrackedFile>& files);
-  /// Forgets all reviews except those of `files` that still exist, and that are unfinished or have
-  /// a keep reason.
+  /// Forgets every review, unless its file is in `files`, still exists, and either is unfinished or
+  /// has a keep reason.
   void keep_only(const std::vector<TrackedFile>& files);
 
  private:

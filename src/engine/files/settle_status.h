@@ -1,7 +1,7 @@
 #pragma once
 /// Decides whether the writer of an input file has finished, for `spool produce` with --settle,
-/// --complete, -w or --transaction. A file is finished when no process has it open for writing, and
-/// it has not changed for the settling time (FileOptions::settle_ms).
+/// --complete, --whole or --transaction. A file is finished when no process has it open for
+/// writing, and it has not changed for the settling time (FileOptions::settle_ms).
 ///
 /// The modification time is never trusted, because a sender sets it. On a local file system,
 /// the time of the last change is the file's ctime. Elsewhere it is when spool first saw this
@@ -33,8 +33,8 @@ struct SettleStatus {
   };
   State state = State::kFinished;
   std::int64_t wait_ms = 0;  ///< With kRecent, the caller should ask again after this long.
-  bool writers_unseen =
-      false;  ///< The kernel would not tell of writers, so time alone has decided.
+  /// The kernel would not tell of writers, so time alone has decided.
+  bool writers_unseen = false;
 
   [[nodiscard]] bool finished() const { return state == State::kFinished; }
 };

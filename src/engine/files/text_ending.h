@@ -3,8 +3,9 @@
 /// its last complete record, such as a line without a newline. The tail becomes a record once the
 /// writer cannot extend it, and is held back until then.
 ///
-/// Nothing here does I/O. FileLoader::finish_text calls the functions in their order below, and
-/// between them makes only the system calls that the previous answer requires.
+/// Nothing here does I/O. The caller, FileLoader, takes three steps: needs_finish_check(),
+/// decide_text_state() and plan_tail(). Between them it makes only the system calls that the
+/// previous answer requires.
 
 #include <cstddef>
 #include <cstdint>
@@ -15,16 +16,19 @@ namespace spool {
 struct TextEnding {
   bool follow = false;     ///< -f is given.
   bool settles = false;    ///< A file can count as finished, as with --settle or --complete.
-  bool whole = false;      ///< The whole file is one record (-w).
+  bool whole = false;      ///< The whole file is one record (--whole).
   bool immutable = false;  ///< The file is compressed, or was finished before the read began.
   bool resumed = false;    ///< A checkpoint already says that a record ends here.
   bool has_tail = false;
-  bool deleted = false;
+  bool deleted = false;  ///< The file is still open, but was deleted or moved out of sight.
 };
 
-/// Returns whether the caller must ask check_settle_status() if the writer has finished the file.
-/// That is never needed for an immutable file, and otherwise always with `whole`. With `settles`,
-/// it is needed unless the end is `resumed`, or -f has found no tail.
+/// Returns whether the caller must find out, with check_settle_status(), if the writer has finished
+/// the file. The first case that applies decides:
+/// - `immutable`: no.
+/// - `whole`: yes.
+/// - `resumed`, or `follow` without a tail: no.
+/// - Otherwise: only with `settles`.
 [[nodiscard]] bool needs_finish_check(const TextEnding& end);
 
 enum class TextState : std::uint8_t {
@@ -32,10 +36,11 @@ enum class TextState : std::uint8_t {
   kClosed,     ///< The tail ends here, but a later run may find more text.
   kComplete,   ///< The text ends here for every run: it is immutable, or `whole` and finished.
   kAbandoned,  ///< The finished file was deleted, as a broken upload is. Its tail is not loaded.
-  kCheckRotation,  ///< It becomes kClosed if the writer left after a rotation, or else kOpen.
+  /// The caller must use kClosed if the file was rotated and its writer has left, or else kOpen.
+  kCheckRotation,
 };
-/// Returns whether the text can go on. `finished` is the result of that check, or false without
-/// one.
+/// Returns whether more text can follow the tail. `finished` is the result of the check that
+/// needs_finish_check() asked for, or false if it asked for none.
 [[nodiscard]] TextState decide_text_state(const TextEnding& end, bool finished);
 
 /// The buffered tail.
@@ -54,9 +59,10 @@ struct TailPlan {
   Action action = Action::kLeave;
   std::size_t bytes = 0;  ///< This many bytes of the tail are loaded.
 };
-/// Returns how much of the tail to load. `state` must be kOpen, kClosed or kComplete. All of it is
-/// loaded if the text is closed, complete or `resumed`, and only kClosed needs a save first. Of an
-/// open text, only the complete lines of an `idle` record are saved and loaded.
+/// Returns how much of the tail to load. `state` must be kOpen, kClosed or kComplete.
+/// - With kComplete, or if the end is `resumed`, all of the tail is loaded.
+/// - Otherwise, with kClosed, a checkpoint saves the tail's end, and then all of it is loaded.
+/// - With kOpen the tail is left, but the complete lines of an `idle` record are saved and loaded.
 [[nodiscard]] TailPlan plan_tail(const TextEnding& end, TextState state, const TextTail& tail);
 
 }  // namespace spool

@@ -27,7 +27,8 @@ class TextParser {
     std::size_t used = 0;  ///< The next call must not get these bytes again.
     /// The last record boundary within `used`. The file's saved position moves only this far.
     std::size_t boundary = 0;
-    /// The framer's state at `boundary`, or nullopt if no boundary was reached.
+    /// The state at `boundary` of the Framer, which splits text into records, or nullopt if no
+    /// boundary was reached.
     std::optional<Framer::Mark> position;
     /// parse() returned early to allow a checkpoint. Call it again with the rest of the text.
     bool has_more = false;
@@ -35,8 +36,9 @@ class TextParser {
     /// refusal would abort the records before it once more.
     bool needs_checkpoint = false;
 
-    // The rest is the evidence for --after, which deletes a file only if all text is accounted for.
-    /// The bytes up to `boundary` that are in a record, in a whole dead letter, or framing.
+    // The rest is for --after, which deletes a file only if all of its text is accounted for.
+    /// How many bytes up to `boundary` are in a record or a whole dead letter, or only structure
+    /// the text, as delimiters do.
     std::size_t accounted = 0;
     bool has_header = false;
     bool has_record = false;
@@ -117,8 +119,9 @@ class AtomicFileSink {
   [[nodiscard]] virtual Risk retention_risk(const LoadStats& stored) = 0;
 };
 
-/// Reports on --where and --jq, so that --after notices a mistyped expression and keeps the file.
-/// A file's FieldEvidence says which of the fields that they need were found in its records.
+/// Reports on --where and --jq, so that --after notices a mistyped expression and keeps the file. A
+/// file's evidence (FieldEvidence) says which of the fields that the expressions need have occurred
+/// in its records.
 class ExpressionSource {
  public:
   /// Facts about the expressions of this run.
@@ -130,8 +133,9 @@ class ExpressionSource {
   virtual ~ExpressionSource() = default;
 
   [[nodiscard]] virtual Expressions expressions() = 0;
-  /// Returns whether each file's FieldEvidence is known to cover all records parsed so far. With
-  /// --jq or --pipe that requires `waits`, which waits for the program.
+  /// Returns whether each file's evidence is known to cover all records parsed so far. With
+  /// `waits`, it first waits for the program of --jq or --pipe; otherwise such a program makes the
+  /// result false.
   [[nodiscard]] virtual bool has_all_evidence(bool waits) = 0;
 };
 
@@ -149,8 +153,8 @@ class LoadAdvisor {
   virtual void show_progress(std::int64_t bytes_done, std::int64_t bytes_total) = 0;
 };
 
-/// Lets the command serve its producer and its signals while the loader is idle, and tells it how
-/// the load is going.
+/// Lets the command serve its producer and handle signals while the loader is idle, and tells the
+/// command how the load is going.
 class LoadControl {
  public:
   virtual ~LoadControl() = default;

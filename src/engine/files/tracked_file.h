@@ -36,8 +36,8 @@ struct TrackedFile {
     kReplaced = 2,  ///< Another file took its path, and is still too short to compare with it.
     kGone = 3,      ///< It was deleted or overwritten, or moved where no scan finds it.
   };
-  /// How far the loading of `version` has come. note() saves only whether the file is unread,
-  /// stored, leaving, or is_refused_or_abandoned(). from_note() reads the last as kAbandoned.
+  /// How far the loading of `version` has come. The resume file tells only four cases apart:
+  /// unread, stored, leaving, and refused or abandoned. The last case is read back as kAbandoned.
   enum class Progress : std::uint8_t {
     kUnread,     ///< It may have text that is not stored.
     kStored,     ///< All of it is stored.
@@ -62,11 +62,12 @@ struct TrackedFile {
   Progress progress = Progress::kUnread;
   Checked checked = Checked::kAllText;
   KeepReason keep_reason = KeepReason::kNone;  ///< Why --after must not delete the file.
-  /// KeepReason::kNoData applies as well. It is separate because later text can clear it.
+  /// The file gave no data, and its records lacked a field or pattern that --where or --jq needs.
+  /// This adds KeepReason::kNoData, and is kept apart because later text can clear it.
   bool lacks_data = false;
   std::string name;           ///< The name as the user gave it, or as a glob matched it.
   std::string absolute_name;  ///< `name` made absolute, with links unresolved.
-  /// The real path that `name` led to. A log's rotations, such as app.log.1, keep the log's.
+  /// The real path that `name` led to. For a rotation such as app.log.1, it is the path of app.log.
   std::string active_path;
   std::string path;     ///< Where the file was last seen.
   FileVersion version;  ///< The file as last seen. The id is cleared if it was overwritten.
@@ -76,17 +77,21 @@ struct TrackedFile {
 
   /// The length and CRC of all the text that is processed. Reading resumes at `stored.bytes`.
   TextChecksum stored;
-  /// The first line, up to kLeadBytes. It may be longer for an atomic file that is not begun().
+  /// The checksum of the first line, up to kLeadBytes. It may cover more in an atomic file that is
+  /// not begun().
   TextChecksum lead;
-  /// The start, up to kHeadBytes. Unless the file is atomic, it is saved before any record is sent.
+  /// The checksum of the first text, up to kHeadBytes. Unless the file is atomic, it is saved
+  /// before any record is sent.
   TextChecksum head;
   TextChecksum tail;  ///< The last bytes of `stored`, which are checked before reading resumes.
-  /// The text of a rotated copy, as copytruncate makes it, that was found to match this file.
+  /// The checksum of a copy of this file that a scan has verified. Logrotate's copytruncate makes
+  /// such a copy before it empties the log.
   TextChecksum copied;
-  /// The bytes of `stored` that are in a record, in a whole dead letter, or framing. If any are
-  /// missing, as for a skipped record, --after does not delete the file.
+  /// How many bytes of `stored` are in a record or a whole dead letter, or only structure the text,
+  /// as delimiters do. If that is not all of them, as after a skipped record, --after keeps the
+  /// file.
   std::int64_t accounted = 0;
-  /// The framer's state at the end of `stored`, such as the line number.
+  /// The state of the record splitter at the end of `stored`, such as the line number.
   Framer::Mark parser_position;
   /// Hashes of early lines, which show whether a changed file was corrected or replaced. They are
   /// saved only while nothing is stored, in place of `parser_position.number`.
@@ -94,8 +99,9 @@ struct TrackedFile {
   /// The CSV separator and header, which are needed to resume in the middle of the file. With
   /// --pipe, they are those of the command's output.
   std::string dialect;
-  /// The position at which a pause or a rotation, and not the text, ended a record; 0 if none.
-  /// Except with --pipe, it is saved before that record is sent, so that a rerun ends it there too.
+  /// The position at which a record was ended without a delimiter, because the writer paused or the
+  /// file was rotated; 0 if none. Except with --pipe, the position is saved before that record is
+  /// sent, so that a rerun ends the record there too.
   std::int64_t forced_end = 0;
 
   // The remaining fields are not saved.
@@ -106,7 +112,7 @@ struct TrackedFile {
   std::shared_ptr<FieldEvidence> evidence;  ///< What --where and --jq have met in its records.
   bool fits_encoding = false;  ///< This run's --encoding is known to give the same stored text.
   Scope scope = Scope::kDormant;
-  /// It is an atomic file that was refused while an argument matched it. Unlike kRefused, this
+  /// The file is atomic, and was refused while an argument matched it. Unlike kRefused, this
   /// survives a rename and the end of the run, so that a scan can tell that the user withdrew it.
   bool refused = false;
   /// The file has had a record. Text that an earlier run stored counts, unless it is only a header.
@@ -149,7 +155,8 @@ struct TrackedFile {
   [[nodiscard]] bool is_refused_or_abandoned() const {
     return progress == Progress::kAbandoned || (refused && !all_stored());
   }
-  /// Returns the entry by which the file is recognized if it arrives again after --after.
+  /// Returns the entry by which the file is recognized if it arrives again after --after removed
+  /// it.
   [[nodiscard]] RemovedFiles::File as_removed() const {
     return {TextChecksum::of(absolute_name).crc, stored.bytes, stored.crc};
   }
@@ -159,9 +166,9 @@ struct TrackedFile {
 
   /// Returns the file's line for the resume file.
   [[nodiscard]] std::string note() const;
-  /// Reads such a line, or returns nullopt if it is malformed. Without `trust_old_format`, stored
-  /// text in the format of older releases gets KeepReason::kOlderRelease, because with some options
-  /// they could leave out text and not save that fact.
+  /// Parses a line from note(), or returns nullopt if it is malformed. With some options, older
+  /// releases could leave out text without saving that fact. So unless `trust_old_format` is true,
+  /// a file with stored text in their format gets KeepReason::kOlderRelease.
   [[nodiscard]] static std::optional<TrackedFile> from_note(const std::string& note,
                                                             bool trust_old_format);
 };

@@ -1,9 +1,12 @@
 #pragma once
-/// Lets `spool produce --resume` report the loss of files that it saw but could not put in a
-/// checkpoint, because they were unreadable or the target was down. It does the same for files that
-/// have to be read again after the target was restored from a backup. A checkpoint needs the
-/// target, so the list is a file of its own: the resume file's name plus `.seen`. The list only
-/// causes warnings, or a failure with --strict, and never decides what is loaded.
+/// Keeps a list of input files that `spool produce --resume` still has to load but that no
+/// checkpoint records, so that a later run can warn if they vanish. A file gets on the list if:
+/// - it was unreadable;
+/// - the target was down; or
+/// - the target was restored from a backup, so that the file must be read again.
+///
+/// A checkpoint needs the target, so the list is a file of its own: the resume file's name plus
+/// `.seen`. It only causes warnings, or a failure with --strict, and never decides what is loaded.
 
 #include <map>
 #include <optional>
@@ -15,8 +18,9 @@
 
 namespace spool {
 
-/// FileLoader calls read() at its start, review() after each scan, and save() once a checkpoint has
-/// the files that left the list. The two remember_ functions work without a FileLoader.
+/// FileLoader calls read() at its start, and review() after each scan. It calls save() only once a
+/// checkpoint records the files that review() has dropped. The two remember_ functions work without
+/// a FileLoader.
 class UnloadedFiles {
  public:
   /// Reads the list, which is empty if its file is missing, and drops the files that `tracked`
@@ -31,17 +35,18 @@ class UnloadedFiles {
   [[nodiscard]] static Result<void> remember_after_failure(const FileOptions& options,
                                                            const ResumeOptions& resume,
                                                            std::optional<Error>& unsaved);
-  /// Adds the files whose progress is lost by going back from the checkpoint `from` to the earlier
-  /// one `to`, and saves the list. It serves as ResumeOptions::before_going_back.
+  /// Adds the files that must be read again when a restore takes the job back from the checkpoint
+  /// `from` to the earlier one `to`, and saves the list.
   [[nodiscard]] static Result<void> remember_before_going_back(const ResumeOptions& resume,
                                                                const InputProgress& from,
                                                                const InputProgress& to);
 
-  /// Reports and drops the files whose text is gone. Also drops those that are tracked or readable
-  /// now, and adds the tracker's unreadable files. A loss is an error with --strict.
+  /// Updates the list after a scan. A file whose text is gone is reported as lost and dropped; with
+  /// --strict that is an error. A file that is tracked or readable now is dropped silently. The
+  /// files that the tracker could not read are added.
   [[nodiscard]] Result<void> review(FileTracker& tracker);
-  /// Reports and drops the files of which their folder has no trace, and saves the list. It
-  /// replaces review() in a run that fails before its first scan.
+  /// Replaces review() in a run that fails before its first scan. Reports and drops each file that
+  /// is missing and has no renamed or copied version in its folder, and saves the list.
   [[nodiscard]] Result<void> review_missing(const FileTracker& tracker);
   /// Returns whether the list has changed since it was read or saved.
   [[nodiscard]] bool changed() const { return changed_; }

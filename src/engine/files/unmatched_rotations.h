@@ -12,8 +12,9 @@
 
 namespace spool {
 
-/// It searches the folders directly below and beside the log's own. An object serves one scan,
-/// lists each folder once, and borrows its arguments.
+/// Searches the subfolders and the sibling folders of the log's folder: for /log/app/a.log, that
+/// includes /log/app/old/ and /log/old/. An object serves one scan, lists each folder once, and
+/// borrows its arguments.
 class UnmatchedRotations {
  public:
   UnmatchedRotations(const FileFinder& finder, const FileSnapshot& snapshot,
@@ -22,13 +23,13 @@ class UnmatchedRotations {
 
   struct Rotation {
     std::string path;
-    /// The file may have text that is not stored, by its size or mtime, or because the log was not
-    /// all stored.
+    /// The rotation may have text that is not stored: it is larger or newer than the tracked file
+    /// was, or the tracked file was not all stored.
     bool has_new_text = false;
   };
-  /// Returns a file there that is named as a rotation of `file`, is not older and is not excluded,
-  /// and prefers one with new text. Returns nullopt unless at least one such file begins as `file`
-  /// did.
+  /// Returns a rotation of `file` from those folders, preferably one with new text. A candidate is
+  /// named as a rotation of `file`, is not older than `file`, and is not matched by --exclude.
+  /// Returns nullopt unless at least one candidate begins with the same text as `file` did.
   [[nodiscard]] std::optional<Rotation> find(const TrackedFile& file);
 
  private:

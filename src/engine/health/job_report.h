@@ -18,10 +18,10 @@ namespace spool {
 
 /// What the command line says that the job reads and writes.
 struct JobDescription {
-  bool follow = false;  ///< The job has -f.
+  bool follow = false;  ///< The job has --follow (-f).
   std::optional<std::string> group = {};
-  /// A source or target is a topic of the report's own directory or cluster, or else a text that is
-  /// not a valid topic name, such as kStdinSource.
+  /// Each source or target names a topic in the directory or cluster that has the report. Anything
+  /// else is described by a text that is not a valid topic name, such as "(stdin)".
   std::vector<std::string> sources = {};
   std::vector<std::string> targets = {};
   std::optional<std::string> dead_letter_topic = {};
@@ -40,14 +40,16 @@ struct JobReport {
   std::string command = {};  ///< The name of spool's command, such as "produce".
   std::string host = {};
   JobDescription job = {};
-  std::optional<std::int64_t> expect_run_ms = {};     ///< The value of --expect-run.
-  std::optional<std::int64_t> expect_result_ms = {};  ///< The value of --expect-result.
+  /// --expect-run: the longest time that the job may go without a finished run or a record.
+  std::optional<std::int64_t> expect_run_ms = {};
+  /// --expect-result: the longest time that the job may go without a result (`last_result`).
+  std::optional<std::int64_t> expect_result_ms = {};
 
   TimestampMs time = {};  ///< The time at which the report was made.
   Run run = Run::kRunning;
   std::optional<std::int64_t> exit_status = {};  ///< It is unset while the job runs.
   std::string summary = "{}";                    ///< The JSON object of --summary.
-  std::int64_t lost = 0;         ///< A copy of the count in `summary`. Only parse() sets it.
+  std::int64_t lost = 0;         ///< The count of lost offsets in `summary`. Only parse() sets it.
   std::int64_t retrying_ms = 0;  ///< How long the run has been retrying without progress.
   std::optional<std::string> error = {};  ///< The cause of the failure or of the retries.
 
@@ -62,8 +64,8 @@ struct JobReport {
   /// written, or processed by a program.
   std::optional<TimestampMs> last_result = {};
   bool has_had_result = false;
-  /// The last time that a run ended without a signal or completed a record, or else the time of the
-  /// job's first report.
+  /// The last time that a run completed a record, or ended other than by a signal. Until then, it
+  /// is the time of the job's first report.
   std::optional<TimestampMs> last_activity = {};
   /// The time and exit status of the last failure. They are cleared once a run has succeeded,
   /// caught up or had a result.
@@ -74,8 +76,8 @@ struct JobReport {
   std::int64_t lost_offsets = 0;
 
   [[nodiscard]] std::string json() const;
-  /// Fails with Errc::kInvalid for a text that is not a report, or has another version. A report of
-  /// spool 0.9.0 gets values that raise no false alarm for the fields that it lacks.
+  /// Fails with Errc::kInvalid for a text that is not a report, or has another version. Fields that
+  /// a report of spool 0.9.0 lacks get values that raise no false alarm.
   [[nodiscard]] static Result<JobReport> parse(std::string_view json);
 
   /// Fills in the fields that outlast a run, from this run's facts and the job's `earlier` report.
@@ -86,8 +88,8 @@ struct JobReport {
 };
 
 /// Returns an error's text in a form that is fit for a report: its first line, made printable and
-/// cut after 500 bytes. It removes the command of a failed stage of a shell pipeline, because that
-/// is part of the command line.
+/// cut after 500 bytes. A quoted shell command is removed, because it may have secrets: "stage 2 of
+/// 3 (grep x) exited" becomes "stage 2 of 3 exited".
 [[nodiscard]] std::string reportable_error(std::string_view text);
 
 }  // namespace spool

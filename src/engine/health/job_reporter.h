@@ -1,10 +1,11 @@
 #pragma once
-/// Sends the reports of a command with --name, while it runs and at its exit. A thread samples the
-/// record counters and job_pulse four times a second, ReportTracker decides what to report and
-/// when, and ReportProcess stores the reports.
+/// Sends the health reports of a command with --name, while it runs and at its exit. Four times a
+/// second, a thread samples the record counters and the job's retries and errors (its "pulse").
+/// ReportTracker decides what to report and when, and a child process (ReportProcess) stores it.
 ///
-/// The last report can delay the exit by 15 seconds, by 4 after a signal, and by 3 if the cluster
-/// is unreachable. --dry-run, --peek, --backlog and --set-cursor send no report.
+/// The last report can delay the exit by up to 15 seconds. The limit is 4 seconds after a signal,
+/// and 3 if the cluster is unreachable. --dry-run, --peek, --backlog and --set-cursor send no
+/// report.
 
 #include <condition_variable>
 #include <memory>
@@ -17,8 +18,8 @@
 
 namespace spool {
 
-/// A report that cannot be stored causes one warning until another succeeds, and has no other
-/// effect on the job. While a report is unanswered, only finish() sends another.
+/// If a report cannot be stored, the job goes on with a warning. There is no further warning until
+/// a report has succeeded. While the child is still storing a report, only finish() sends another.
 class JobReporter {
  public:
   /// Starts the process and the thread. It forks, so call it before any other thread is started.

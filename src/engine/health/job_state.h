@@ -2,8 +2,9 @@
 /// Decides which state `groups status` shows for a job with --name or a consumer group. The caller
 /// gathers the facts and gives the time, so this code does no I/O.
 ///
-/// Until a job's first activity or result, --expect-run and --expect-result count from its first
-/// report. For a running job they count only up to its last report, since it may have worked since.
+/// --expect-run limits the time since a job's last activity, and --expect-result the time since its
+/// last result. If there has been none, the time counts from the job's first report. For a running
+/// job, the time counts only up to its last report, because the job may have worked since.
 
 #include <array>
 #include <cstdint>
@@ -20,8 +21,9 @@ enum class JobState : std::uint8_t {
   /// The job has failed and not recovered, has retried for kFailingRetryMs, or has refused a file.
   kFailing,
   kLost,  ///< Offsets were deleted before the group read them, or the job has counted lost offsets.
-  /// The job has missed --expect-run. Or it has -f or was running, and has sent no report for
-  /// kSilentJobMs. A running job that waits for input (-f or stdin) cannot miss --expect-run.
+  /// The job has missed --expect-run, or it should be running but has sent no report for
+  /// kSilentJobMs. It should be running if it has --follow, or if its last report said so. A
+  /// running job that waits for input (--follow or stdin) cannot miss --expect-run.
   kLate,
   kNoResults,    ///< The job has missed --expect-result.
   kLagging,      ///< The group exceeds a limit on its lag, or that limit cannot be checked.
@@ -46,9 +48,10 @@ inline constexpr std::int64_t kLossReportedMs = 3'600'000;
 struct GroupFacts {
   std::string name;
   std::int64_t lost = 0;  ///< The number of offsets that were deleted unread.
-  /// The total lag. It may be 0 if only transaction markers would make it exceed the limit.
+  /// The total lag. It may be given as 0 if it exceeds the limit only by transaction markers.
   std::int64_t lag = 0;
-  std::int64_t lag_ms = 0;  ///< The age of the oldest unread record. It is 0 if that has no limit.
+  /// The age of the oldest unread record, or 0 if StatusLimits::lag_ms is unset.
+  std::int64_t lag_ms = 0;
   std::string unknown_lag = {};  ///< Says why a partition's lag or age is not known, or is empty.
 };
 
@@ -70,8 +73,10 @@ struct JobVerdict {
   std::string reason = {};  ///< Explains the state to the user. It is empty for kOk.
 };
 
-/// Returns the state at the time `now`. `report` is null for a group without a named job, `group`
-/// for a job without a group, and `dead_letters` if there is no such topic or no limit for it.
+/// Returns the state at the time `now`. Each pointer may be null:
+/// - `report`, for a group without a named job;
+/// - `group`, for a job without a group;
+/// - `dead_letters`, if there is no dead-letter topic or no limit for it.
 [[nodiscard]] JobVerdict job_state(const JobReport* report, const GroupFacts* group,
                                    const UnreadDeadLetters* dead_letters,
                                    const StatusLimits& limits, TimestampMs now);

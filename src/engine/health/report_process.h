@@ -1,9 +1,9 @@
 #pragma once
 /// The child process that stores the reports of a command with --name, on behalf of JobReporter.
 ///
-/// Storing a report can hang on a lock, a disk or a broker. A thread in that state could neither be
-/// ended nor be kept apart from the job's own locks, clients and transactions. A process can be
-/// killed, which is as safe as the kill of any producer.
+/// Storing a report can hang on a lock, a disk or a broker. A hung thread could not be ended, nor
+/// kept apart from the job's own locks, clients and transactions. A process can be killed, as
+/// safely as any producer.
 
 #include <functional>
 #include <optional>

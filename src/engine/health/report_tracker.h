@@ -2,8 +2,9 @@
 /// Builds the reports of one run of a command with --name, and decides when one is due. JobReporter
 /// gives it the counts and the time, so it does no I/O.
 ///
-/// A report is due every minute, and at once when one of the UrgentFacts changes. None is due at
-/// the start, because a job that keeps crashing would then seem to be running.
+/// A report is due every minute. It is due at once when the job first catches up under --follow,
+/// retries for too long, refuses a file or loses offsets, and when the retries or the refusal end.
+/// None is due at the start, because a job that keeps crashing would then seem to be running.
 
 #include <cstdint>
 #include <optional>
@@ -26,8 +27,9 @@ class ReportTracker {
   /// Returns whether records were written, processed by a program or dead-lettered since the last
   /// observe(). Records that were skipped, or filtered before the program, are not progress.
   [[nodiscard]] bool has_progress(const RecordCounters::Totals& totals) const;
-  /// Updates the report. Call it often, because a result gets the time of the first call that sees
-  /// it. Results do not count while the job is restarting, since they may still be rolled back.
+  /// Updates the report from the counts and from `pulse`, which has the job's retries and errors.
+  /// Call it often, because JobReport::last_result becomes the `now` of the first call that sees a
+  /// new result. Results do not count while the job is restarting, since they may be rolled back.
   void observe(const RecordCounters::Totals& totals, const job_pulse::Reading& pulse,
                TimestampMs now);
 
@@ -54,8 +56,7 @@ class ReportTracker {
   RecordCounters::Totals totals_;
   job_pulse::Reading pulse_;
   std::int64_t results_ = 0;  ///< The count of results that JobReport::last_result already covers.
-  /// The report has no error yet, or a result has followed it. Only then does a new error replace
-  /// it.
+  /// The next error may replace the report's error: there is none yet, or a result has followed it.
   bool error_is_outdated_ = true;
   std::int64_t due_ms_;   ///< The time of the next periodic report.
   UrgentFacts reported_;  ///< The facts as of the last report.

@@ -22,13 +22,14 @@ namespace spool {
 [[nodiscard]] Result<std::map<std::string, std::string>> read_status_topic(
     Backend& backend, const Reporter& reporter);
 
-/// Completes `report` with JobReport::carry_over(), and stores it under the key `name`. It creates
-/// the topic if that is missing. `earlier` caches the job's last report: it is read from the topic
-/// if it is unset, and becomes the new report on success. A user who may not read the topic can
-/// still store a report that has a result.
+/// Stores `report` under the key `name`, and creates the topic if that is missing. It first adds
+/// the job's history, such as its last failure, from the previous report. `earlier` caches that
+/// report: it is read from the topic if unset, and becomes the new report on success. A user who
+/// may not read the topic can store a report only if its `last_result` is set or `earlier` is
+/// cached.
 ///
-/// Fails with Errc::kNotFound in a directory that has no topics yet, because a restore or a joining
-/// node would otherwise find that directory in use.
+/// Fails with Errc::kNotFound in a directory that has no topics yet. A restore or a joining node
+/// needs an unused directory, and the status topic would make it look used.
 [[nodiscard]] Result<void> store_job_report(Backend& backend, const std::string& name,
                                             JobReport report, std::optional<JobReport>& earlier);
 

@@ -1,11 +1,12 @@
 #pragma once
-/// Applies --on-bad and --dead-letter to the input of `spool produce`. A bad record is malformed,
-/// or the topic refuses it. It stops the load, is skipped, or becomes a dead letter. A dead letter
-/// waits here until all of its text is read; RecordLoader then passes it to the LoadSink.
+/// Applies --on-bad and --dead-letter to the input of `spool produce`. A record is bad if it is
+/// malformed, or if the topic refuses it. A bad record stops the load, is skipped, or becomes a
+/// dead letter. A dead letter waits here until all of its text is read; RecordLoader then passes it
+/// to the LoadSink.
 ///
-/// With --resume, a rerun must give each record the same number (see RecordNumbers). A malformed
-/// record that is skipped gets no number. A refused record gets one, because the topic may accept
-/// it in another run.
+/// --resume numbers the records of each file, and a rerun must give each record the same number. A
+/// malformed record that is skipped gets no number. A refused record gets a number, because the
+/// topic may accept it in another run.
 
 #include <functional>
 #include <optional>
@@ -17,8 +18,9 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread, and borrows its arguments. A call about a record refers to
-/// the one that the framer has parsed last.
+/// Serves one attempt, on one thread, and borrows its arguments. Call begin_file() for each input,
+/// reject() or refuse() for a bad record, and end_record() after every record. "The record" below
+/// is the one that the framer has parsed last.
 class BadRecordHandler {
  public:
   /// Sets Framer::on_skip, to receive the records that the framer itself finds malformed.
@@ -34,7 +36,7 @@ class BadRecordHandler {
     if (why != KeepReason::kNone) keep_reason = stricter(keep_reason, why);
   }
 
-  /// Forgets the refusals that the checkpoint has passed, and calls count_stored(). Call it only
+  /// Forgets the refusals of records before the checkpoint, and calls count_stored(). Call it only
   /// with --resume, after LoadTarget::begin_numbering().
   void begin_attempt();
   /// Begins a file. With `is_ignored` (--skip-existing), its bad records are dropped uncounted.
@@ -44,17 +46,19 @@ class BadRecordHandler {
   [[nodiscard]] Result<void> reject(const Error& why) {
     return framer_.bad(why.code, why.context, why.hints);
   }
-  /// Handles a record that the topic does not accept, and fails as reject() does. It requires
-  /// --resume. Each record number stands for one choice of the partitioner, so this makes that
-  /// choice unless the caller already has (`chose_partition`).
+  /// Handles a record that the topic refuses, and fails as reject() does. It requires --resume. For
+  /// a rerun to choose the same partitions, the partitioner must be asked once for each record
+  /// number. So this function asks it, unless the caller already has (`chose_partition`).
   [[nodiscard]] Result<void> refuse(const ProducerRecord& record, const Error& why,
                                     bool chose_partition);
   /// Returns whether a broker refused any record in an earlier attempt.
   [[nodiscard]] bool expects_refusals() const { return !restarts_.refusals.empty(); }
   /// Returns the error with which a broker refused this record in an earlier attempt, or null.
   [[nodiscard]] const Error* broker_refusal() const;
-  /// Returns whether the resume file shows that the topic has refused a record like this one: as
-  /// large, or also without a key. After a refusal for any other cause, it is true of all records.
+  /// Returns whether the resume file shows that the topic has refused a similar record:
+  /// - A refusal for size matches all records of that size or more, rounded down to a power of two.
+  /// - Any other refusal of a record without a key matches all records without a key.
+  /// - Any other refusal of a record with a key matches all records.
   [[nodiscard]] bool is_of_refused_kind(const ProducerRecord& record) const;
   /// Ends a record. Returns true if it was refused and a checkpoint must be saved before the next.
   bool end_record() {
@@ -74,25 +78,26 @@ class BadRecordHandler {
     bool truncated = false;
   };
   [[nodiscard]] DeadLetter take_dead_letter() { return *std::exchange(dead_letter_, std::nullopt); }
-  /// Replaces its text by dead_letter_value(), and adds a keep reason if that loses input. Fails
-  /// with Errc::kConflict if brokers have refused the record or its dead letter in over 20
-  /// attempts.
+  /// Replaces the dead letter's text by dead_letter_value(), and adds a keep reason if that loses
+  /// input. Fails with Errc::kConflict if brokers have refused the record or its dead letter in
+  /// over 20 attempts.
   [[nodiscard]] Result<void> finish_dead_letter(DeadLetter& dead_letter);
-  /// Returns `text` without its framing, truncated to fit the dead-letter topic. The result does
-  /// not depend on how the input was read, so a rerun can compare it with the stored value.
+  /// Returns `text` without the delimiter or separators around it, truncated to fit the dead-letter
+  /// topic. The value does not depend on how the input was read, so a rerun can compare it with the
+  /// stored value.
   [[nodiscard]] std::string_view dead_letter_value(std::string_view text) const;
   /// Counts the input of a dead letter as read; DirectLoadSink calls it before sending one. Returns
   /// false, and counts nothing, if an earlier attempt has counted the record.
   [[nodiscard]] bool count_dead_letter();
 
-  /// Sets the record counters to what the target has stored. Dead letters that no checkpoint covers
-  /// stay counted only if the command `goes_on`, and so will send them again.
+  /// Sets the record counters to what the target has stored. Dead letters after the last checkpoint
+  /// stay counted only with `goes_on`, which says that the command will send them again.
   void count_stored(bool goes_on);
   /// Returns how many counted dead letters no checkpoint covers yet; 0 without --resume.
   std::int64_t unsaved_dead_letters() {
     return target_.numbers ? counted_.unsaved_dead_letters(saved()) : 0;
   }
-  /// Forgets the unsaved dead letters and the refusals of a file whose atomic load was rolled back.
+  /// Forgets the unsaved dead letters and the refusals of an atomic file that was rolled back.
   void forget_atomic_load(std::int32_t source);
 
  private:

@@ -1,7 +1,7 @@
 #pragma once
-/// Remembers the bad records that `spool produce --resume` has counted and reported. After a
-/// restart the command reads again what follows its last checkpoint, and BadRecordHandler asks here
-/// so that no record counts twice. A source is an input file or the command of --cursor-from.
+/// Remembers the bad records that `spool produce --resume` has counted and reported. A new attempt
+/// rereads the input after the last checkpoint, and BadRecordHandler asks here so that no record
+/// counts twice. A source is an input file or the command of --cursor-from.
 
 #include <deque>
 #include <map>
@@ -16,12 +16,13 @@ namespace spool {
 class CountedBadRecords {
  public:
   using Number = std::pair<std::int32_t, Offset>;  ///< A source, and a record's number in it.
-  using Position = std::pair<std::int64_t, std::int64_t>;  ///< A value of Framer::position().
+  /// A record's line, and its index in a JSON array on that line (Framer::position()).
+  using Position = std::pair<std::int64_t, std::int64_t>;
 
   /// Begins an attempt that reads again from the `saved` checkpoint.
   void begin_attempt(const InputProgress& saved);
-  /// Remembers a malformed record. Returns false if an earlier attempt has counted it, which is
-  /// assumed of all that are at or before the last one that it counted in this source.
+  /// Remembers a malformed record. Returns false if it is already counted, which means that an
+  /// earlier attempt has counted a malformed record at this `position` or a later one in `source`.
   [[nodiscard]] bool add_malformed(std::int32_t source, Position position);
   /// Remembers a record that the topic has refused. Returns false if it is already known.
   [[nodiscard]] bool add_refused(Number record, const InputProgress& saved);
@@ -31,7 +32,7 @@ class CountedBadRecords {
 
   /// Remembers that a dead letter was counted for the record. Call it in the order of sending.
   void add_dead_letter(Number record) { unsaved_dead_letters_.push_back(record); }
-  /// Returns how many dead letters the `saved` checkpoint does not cover, and forgets the others.
+  /// Returns how many dead letters lie after the `saved` checkpoint, and forgets the earlier ones.
   std::int64_t unsaved_dead_letters(const InputProgress& saved);
 
   /// Forgets the bad records of a source that was rolled back. Returns the number of dead letters

@@ -1,9 +1,10 @@
 #pragma once
-/// The LoadSink of `spool produce` without --exec, --pipe or --jq. It passes each record through
-/// the RecordShaper, chooses its partition, and sends it to the producer.
+/// Sends the records of `spool produce` straight to the producer, when there is no --exec, --pipe
+/// or --jq. The RecordShaper first applies options such as --key-from to each record, and the sink
+/// then chooses the record's partition.
 ///
-/// With --resume, it repeats what an interrupted run did with a record, even if the topic's configs
-/// have changed since: a record that was stored stays so, and one that was refused is refused
+/// With --resume, the sink repeats what an interrupted run did with a record, even if the topic's
+/// configs have changed since: a stored record counts as stored, and a refused record is refused
 /// again. Dead letters all go to the first partition of their topic, where a rerun can find them.
 
 #include <string>
@@ -13,7 +14,8 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread, and borrows its arguments. LoadSink describes the overrides.
+/// Serves one attempt, on one thread, and borrows its arguments. A function that sends returns
+/// false or nullopt if the producer has failed.
 class DirectLoadSink final : public LoadSink {
  public:
   DirectLoadSink(Framer& framer, LoadTarget& target, BadRecordHandler& bad_records,
@@ -26,15 +28,18 @@ class DirectLoadSink final : public LoadSink {
         advice_{engine.reporter, target.producer().resume_file()} {}
 
   Result<void> start(FileLoader* files) override;
+  /// Prepares `record` for send(). Returns false if it is bad and has gone to the BadRecordHandler.
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
   Result<bool> send_dead_letter(const BadRecordHandler::DeadLetter& dead_letter) override;
   std::optional<LineSpan> send_lines(std::string_view text, TimestampMs now) override;
+  /// Only subtracts `records` from the counts, and returns true. The caller drops the records.
   bool roll_back(std::int64_t records, const std::string& log) override;
   void begin_file(const InputFile& file, TextSink::Purpose /*purpose*/) override {
     file_name_ = file.name;
   }
+  /// Returns the longest line that send_lines() accepts, or nullopt if the topic requires keys.
   std::optional<std::size_t> line_bytes_max() const override;
   /// Also adds the records to the record counters, as read and as written.
   void count(std::int64_t records) override {
@@ -61,8 +66,9 @@ class DirectLoadSink final : public LoadSink {
   DeadLetters dead_letters_{counters_};
   std::string file_name_;
   PartitionId partition_;  ///< The partition that admit() has chosen for send().
-  /// A tombstone without a time for --timestamp-from is a bad record. This is set only in a job
-  /// that an earlier release began, whose record numbers must not change.
+  /// If true, a tombstone in which --timestamp-from finds no time is a bad record. It is true only
+  /// in a job that an earlier release began, where storing the tombstone would renumber later
+  /// records.
   bool rejects_tombstones_ = false;
   bool warned_of_partitions_ = false;
 };

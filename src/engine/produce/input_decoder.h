@@ -17,12 +17,13 @@ class InputDecoder {
 
   /// Begins an input. `name` is empty for standard input and for a command's output.
   void begin(const std::string& name);
-  /// Converts the bytes of `text` from `from` on, in place, and gives any warning that is not held.
+  /// Converts the bytes of `text` from `from` on, in place. Warns if the encoding seems wrong,
+  /// unless holds_warning() is true and more input may follow.
   void convert(Buffer& text, std::size_t from, bool eof);
-  /// Returns whether a warning is held back: the input so far looks like UTF-8 although it is
-  /// converted from another encoding, and later input may disprove that.
+  /// Returns whether a warning is held back. The input is being converted from another encoding,
+  /// but so far it looks like UTF-8. The warning waits because later input may disprove that.
   [[nodiscard]] bool holds_warning() const { return decoder_.looks_like_utf8() && !has_warned_; }
-  /// Gives the decoder's warning, if it has one and this input has had none.
+  /// Warns now if the encoding seems wrong, but at most once for each input.
   void warn();
   /// Gives a held warning if the command stops before the end of the input. A regular file is first
   /// read again as a whole, to see whether it really is valid UTF-8.

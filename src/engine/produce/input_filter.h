@@ -15,8 +15,8 @@ namespace spool {
 class InputFilter {
  public:
   /// Borrows `filter`. `reads_table` says that each value is a CSV row, and so has all the columns.
-  /// `has_jq` says that the records that pass go on to --jq, so passing does not yet count as
-  /// FieldEvidence::gave_data.
+  /// `has_jq` says that --jq follows the filter. A record that passes is then no proof yet that its
+  /// file has given data (FieldEvidence::gave_data).
   InputFilter(const RecordFilter& filter, bool reads_table, bool has_jq)
       : filter_(filter), reads_table_(reads_table), has_jq_(has_jq) {}
 
@@ -26,9 +26,9 @@ class InputFilter {
     /// The record is dropped, but --where compared text with a number or tested a missing column.
     kFilteredByLikelyTypo,
   };
-  /// Tests a record for the target `topic`. Adds the fields that the filter found or missed to the
-  /// `evidence` of the record's file, which may be null. An error, as for a value that is not JSON,
-  /// makes the record a bad one; a blank value is only filtered out.
+  /// Tests a record for the target `topic`. `evidence`, which may be null, collects the fields that
+  /// the filter has found or missed in the record's file. An error, as for a value that is not
+  /// JSON, means that the record is bad. A blank value is only filtered out.
   [[nodiscard]] Result<Verdict> test(const ProducerRecord& record, std::string_view topic,
                                      FieldEvidence* evidence);
 

@@ -1,7 +1,7 @@
 #pragma once
 /// Does the waiting of `spool produce`: for input, for --linger and for --rate. While it waits, it
 /// keeps the Downstream (the user's program, or else the producer) working. It also notices the
-/// reasons to stop reading: a signal, --timeout, a failure of the Downstream, or one of stdout.
+/// reasons to stop reading: a signal, --timeout, a failed Downstream, or a failed write to stdout.
 
 #include <optional>
 #include <string_view>
@@ -24,9 +24,10 @@ class InputWaiter {
         timeout_ms_(timeout_ms),
         observer_(observer) {}
 
-  /// Waits until the input is readable, or until `until_ms` on the steady clock unless that is 0.
-  /// With --resume or -f, it watches `watch_fd` in place of the input. It flushes the Downstream
-  /// when --linger has passed, or at once without --linger. Returns false if reading must stop.
+  /// Waits until the input is readable, or until `until_ms` on the steady clock (0 for no limit).
+  /// For the files of --resume or -f (--follow), it watches `watch_fd` in place of the input. It
+  /// flushes the Downstream when --linger has passed, or at once without --linger. Returns false if
+  /// reading must stop.
   [[nodiscard]] bool wait(std::int64_t until_ms = 0, int watch_fd = -1);
   /// Waits until --rate allows the next record, given the number of `records` before it. A signal
   /// or a failure of stdout ends the wait early. Returns false only if the Downstream has failed.
@@ -41,8 +42,13 @@ class InputWaiter {
   void on_input() {
     if (timeout_ms_) last_input_ms_ = steady_ms();
   }
-  /// Examines the `fresh` bytes of a read by OnePassInput. If they are a small piece from a pipe,
-  /// the next wait() begins with a pause of 1 ms, in which input gathers without waking spool.
+  /// Decides from the `fresh` bytes of a read whether the next wait() begins with a pause of 1 ms,
+  /// in which input gathers without waking spool. It pauses after a read of under 32 KiB from a
+  /// busy, uncompressed pipe. There is no pause:
+  /// - if `fresh` has at most one record;
+  /// - with --report or -T (--tee), because the writer may be waiting for spool's output;
+  /// - with --rate, which has its own pauses;
+  /// - with a program, which after a signal would not take the records that have gathered.
   void on_read(std::string_view fresh);
   /// Returns whether a signal is the only reason to stop, and such a pause has followed the last
   /// read. The pipe may then hold input that was written before the signal.
@@ -52,6 +58,7 @@ class InputWaiter {
     if (options_.producer.linger_ms && flush_at_ms_ == 0)
       flush_at_ms_ = steady_ms() + *options_.producer.linger_ms;
   }
+  /// Saves the errno of a failed write by -T, which makes must_stop() true.
   void remember_tee_errno(int problem) { tee_errno_ = problem; }
 
   [[nodiscard]] Downstream& downstream() const { return downstream_; }
@@ -63,7 +70,7 @@ class InputWaiter {
   }
 
  private:
-  /// Says how far the pause after the last read has come.
+  /// The state of the pause after the last read: not needed, still to come, or taken.
   enum class Pause { kNone, kDue, kDone };
 
   void flush() {

@@ -1,12 +1,12 @@
 #pragma once
-/// One attempt of `spool produce`. It builds the chain that the options ask for, and reads the
+/// Runs one attempt of `spool produce`. It builds the chain that the options ask for, and reads the
 /// input through it:
 ///
 ///     OnePassInput, FileLoader or CursorCommand -> RecordLoader -> LoadSink -> Downstream
 ///
 /// The Downstream is the user's program if there is one, and otherwise the producer. The caller, in
-/// cmd/produce, finishes or commits it afterwards. A command is usually one attempt. After an error
-/// that absorb() accepts, Restarts runs another, which resumes from the last checkpoint.
+/// cmd/produce, finishes or commits the Downstream afterwards. A command is usually one attempt.
+/// After an error that absorb() accepts, another attempt resumes from the last checkpoint.
 
 #include <memory>
 #include <optional>
@@ -47,17 +47,19 @@ class LoadAttempt {
   /// Opens or creates the topics, and starts the program. With --resume, it also restores the
   /// counts.
   [[nodiscard]] Result<void> open_target();
-  /// Reads and sends records until the input ends, -c is reached, a signal comes, --timeout passes
-  /// or the Downstream fails, which keeps its own error. Fails if the input cannot be read, or if a
-  /// bad record stops the load. FileLoader compares `settings` with those of the previous run.
+  /// Reads and sends records until the input ends, -c (--count) is reached, a signal comes,
+  /// --timeout passes or the Downstream fails. The Downstream keeps its own error. Fails if the
+  /// input cannot be read, or if a bad record stops the load. `settings` are the options that
+  /// FileLoader compares with those of the previous run.
   [[nodiscard]] Result<void> read(const OptionSignature& settings);
-  /// Call this after read(). If a file's atomic load was abandoned, because the file failed or
-  /// changed, it closes the producer, asks for another attempt and returns true.
+  /// Checks, after read(), whether an atomic file was abandoned because it failed or changed. If
+  /// so, closes the producer, asks for another attempt and returns true.
   [[nodiscard]] bool start_over();
-  /// Returns true, and asks for another attempt, if that will deal with the error. The caller must
-  /// then not report it.
+  /// Returns true, and asks for another attempt, if another attempt will deal with the error, as
+  /// after an outage. The caller must then not report the error.
   [[nodiscard]] bool absorb(const Error& error);
-  /// See BadRecordHandler::count_stored().
+  /// Sets the record counters to what the target has stored. Dead letters after the last checkpoint
+  /// stay counted only with `goes_on`, which says that another attempt will send them again.
   void count_stored(bool goes_on) { bad_records_.count_stored(goes_on); }
   /// Saves the handles of the open files in the RestartState.
   void prepare_restart();
@@ -69,7 +71,7 @@ class LoadAttempt {
   [[nodiscard]] const InputWaiter& waiter() const { return waiter_; }
   /// Returns the OnePassInput, which exists even if another reader was used.
   [[nodiscard]] OnePassInput& one_pass_input() { return *one_pass_input_; }
-  /// Returns LoadSink::accepted(), which counts only this attempt.
+  /// Returns the number of valid records in this attempt, without dead letters or filtered records.
   [[nodiscard]] std::int64_t accepted() const { return sink_->accepted(); }
   /// Returns how many records earlier attempts of this command have stored, without dead letters.
   [[nodiscard]] std::int64_t accepted_earlier() const { return accepted_earlier_; }

@@ -16,13 +16,15 @@ class LoadObserver {
  public:
   virtual ~LoadObserver() = default;
 
-  /// Is called when an attempt first opens a target topic, but not for the dead-letter topic.
+  /// Reports that an attempt has first opened a target topic. The dead-letter topic is not
+  /// reported.
   virtual void on_topic(const TopicInfo& /*topic*/) {}
-  /// Is called for each column name in a CSV header.
+  /// Reports each column name in a CSV header.
   virtual void on_column(const std::string& /*name*/) {}
   /// Receives the first bytes of an input, to give hints about mistakes such as binary data.
   virtual void inspect(const std::string& /*path*/, std::string_view /*start*/) {}
-  /// Returns the end of a hint, "run: COMMAND": the user's command with `changes`, for only `file`.
+  /// Returns the end of a hint, "run: COMMAND". COMMAND is the user's command line, with the
+  /// options in `changes` set or removed, and with `file` as its only input.
   [[nodiscard]] virtual std::string rerun_hint(const TrackedFile& /*file*/,
                                                const TextSink::OptionChanges& /*changes*/) {
     return {};

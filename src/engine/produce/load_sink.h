@@ -1,8 +1,9 @@
 #pragma once
-/// Receives the records of `spool produce` from RecordLoader, once they are parsed and filtered.
-/// DirectLoadSink sends them to the producer, and ProgramLoadSink to the user's program; either of
-/// those is the Downstream. With --resume, each record or dead letter that a sink sends uses up one
-/// record number (see RecordNumbers).
+/// Receives the records of `spool produce` from RecordLoader, once they are parsed and filtered,
+/// and sends them to the Downstream. For DirectLoadSink that is the producer, and for
+/// ProgramLoadSink the user's program. With --resume, each record or dead letter that is sent takes
+/// the next record number of its file. A rerun uses these numbers to recognize what is already
+/// stored.
 
 #include <optional>
 #include <string_view>
@@ -17,13 +18,14 @@ class FileLoader;
 
 /// Call start() once and begin_file() for each input. Then call admit() and send() for each record,
 /// or send_lines() for a block. A function that sends returns false or nullopt if the Downstream
-/// has failed, and its `now` is the time at which the text was read. It is for one thread.
+/// accepts no more input, as after a failure. `now` is the time at which the text was read. A sink
+/// is for one thread.
 class LoadSink {
  public:
   virtual ~LoadSink() = default;
 
-  /// Starts any program, and calls LoadTarget::begin_numbering(). Call it after LoadTarget::open().
-  /// `files` is null unless a FileLoader reads the input.
+  /// Starts the program, if any, and the record numbers of --resume. Call it after
+  /// LoadTarget::open(). `files` is null unless a FileLoader reads the input.
   [[nodiscard]] virtual Result<void> start(FileLoader* files) = 0;
   virtual void begin_file(const InputFile& file, TextSink::Purpose purpose) = 0;
 
@@ -51,22 +53,24 @@ class LoadSink {
   /// Adds to accepted(). The functions that send call it themselves.
   virtual void count(std::int64_t records) { accepted_ += records; }
 
-  // These three serve an atomic load (--resume --transaction), which stores all of a file or none.
-  /// Makes a program's results wait in RecordNumbers::deferred, so that they can be rolled back.
+  // These three serve atomic files (--resume --transaction), which are stored whole or not at all.
+  /// Keeps a program's results in memory, so that roll_back() can drop them.
   virtual void begin_deferring() {}
   /// Waits until the program's results for all records have reached the producer.
   [[nodiscard]] virtual Result<void> drain() { return {}; }
-  /// Takes back the last `records`, which are from the log with the active path `log`. Returns
-  /// false if the target already has some of them.
+  /// Takes back the last `records` records. `log` is the active path of their file. Returns false
+  /// if the target already has some of them.
   [[nodiscard]] virtual bool roll_back(std::int64_t records, const std::string& log) = 0;
 
-  /// Returns the error of the user's program, if it has failed, the target has not, and no signal
-  /// is pending.
+  /// Returns the error of the user's program. Returns nullopt if the program has not failed, if the
+  /// target has failed too, or if a signal is pending.
   [[nodiscard]] virtual std::optional<Error> program_failure() { return std::nullopt; }
-  /// Returns whether the program has failed on one log, and another attempt must load the others.
+  /// Returns whether the program has failed on one log (a file with its rotations), and another
+  /// attempt must load the other logs.
   [[nodiscard]] virtual bool holds_back_log() const { return false; }
-  /// Returns whether another attempt must first move the checkpoint up to the record on which the
-  /// program has failed. If so, it keeps `error` for that attempt to report.
+  /// Returns whether the program's failure has left the checkpoint short of the failed record. If
+  /// so, the caller must run one last attempt, which advances the checkpoint and then reports
+  /// `error`.
   [[nodiscard]] virtual bool must_catch_up(const Error& /*error*/) { return false; }
 
  private:

@@ -1,7 +1,7 @@
 #pragma once
-/// Holds the topics that one attempt of `spool produce` writes, and what prepares records for them:
-/// the RecordShaper and its schema encoder. LoadAttempt owns it, and the loaders and sinks share
-/// it.
+/// Holds the topics that one attempt of `spool produce` writes. It also holds the RecordShaper,
+/// which prepares records for them by applying options such as --key-from, and any schema.
+/// LoadAttempt owns this object, and the loaders and sinks share it.
 
 #include <memory>
 #include <optional>
@@ -22,17 +22,18 @@ class LoadTarget {
              const ProduceOptions& options, const EngineContext& engine, LoadObserver& observer);
 
   /// Opens the target topic, if the command line names one, and the topic of --dead-letter. Fails
-  /// with Errc::kUsage if the latter is compacted, because dead letters have no key.
+  /// with Errc::kUsage if the dead-letter topic is compacted, because dead letters have no key.
   [[nodiscard]] Result<void> open();
-  /// Opens a topic and makes it topic(). Without a topic on the command line, each record names
-  /// one.
+  /// Opens a topic and makes it topic(). If the command line names no topic, call this for each
+  /// record, with the topic that the record names.
   [[nodiscard]] Result<void> select_topic(std::string_view name);
-  /// Sets `numbers` and `retention` with --resume, and does nothing without. A program must first
-  /// have stored the results that an earlier run has left on disk. `processed` is empty without
-  /// one.
+  /// Sets `numbers` and `retention`. It does nothing without --resume. With a program, call it only
+  /// after the results that an earlier run has sealed are stored. `processed` then tells the last
+  /// record of each source whose results are stored. Without a program, `processed` is empty.
   void begin_numbering(RecordNumbers::Processed processed);
-  /// Sets the callbacks by which a CSV reader reports its columns and gives advice. With `encoded`,
-  /// its rows are stored as they are read, so their cells get the types of the topic's schema.
+  /// Sets the callbacks by which a CSV reader reports its columns and gives advice. `encoded` says
+  /// that the rows go to the topic and not to a program, so cells get the types of the topic's
+  /// schema.
   void attach(CsvOptions& csv, bool encoded);
 
   [[nodiscard]] Producer& producer() const { return producer_; }
@@ -42,6 +43,7 @@ class LoadTarget {
   [[nodiscard]] const std::shared_ptr<RecordShaper>& shaper() const { return shaper_; }
 
   // begin_numbering() sets these two with --resume.
+  /// Numbers each file's records, so that a rerun recognizes those that are already stored.
   std::optional<RecordNumbers> numbers;
   std::optional<RetentionValidator> retention;
 

@@ -1,7 +1,8 @@
 #pragma once
-/// Reads the input of a plain `spool produce`: standard input, or each named file once from its
-/// start to its end. It converts the text to UTF-8, copies it to stdout for -T, and gives it to a
-/// RecordLoader. It saves no position; for files with --resume or -f, FileLoader takes its place.
+/// Reads the input of `spool produce` once from start to end: standard input, or each file on the
+/// command line. It converts the text to UTF-8, copies it to stdout for -T (--tee), and gives it to
+/// a RecordLoader. It saves no position. FileLoader reads files instead with --resume or -f
+/// (--follow).
 
 #include <optional>
 #include <string>
@@ -24,8 +25,8 @@ class OnePassInput {
         options_(options),
         decoder_(framer, options, reporter) {}
 
-  /// Reads until the input ends, -c is reached or the InputWaiter says to stop. Fails if the input
-  /// cannot be read, or if a bad record stops the load.
+  /// Reads until the input ends, -c (--count) is reached or the InputWaiter says to stop. Fails if
+  /// the input cannot be read, or if a bad record stops the load.
   [[nodiscard]] Result<void> run();
 
   // The following functions serve the command's closing messages, after run().
@@ -35,13 +36,13 @@ class OnePassInput {
   /// Returns how many bytes were read and not parsed. After count_rest(), they are an unfinished
   /// record, unless -c was reached.
   [[nodiscard]] std::size_t unparsed_bytes() const { return buffer_.size(); }
-  /// Returns whether this class has read regular files, which still have what was not read.
+  /// Returns whether the input was regular files, so that the unread text is not lost.
   [[nodiscard]] bool reads_files() const { return !options_.tracks_files() && total_bytes_ > 0; }
   /// Returns the size of the text that -T failed to write, or 0.
   [[nodiscard]] std::size_t uncopied_bytes() const { return tee_lost_; }
 
-  /// Returns whether --pipe reads a standard input that is no regular file, without -f or
-  /// --transaction. -f would divide that input into several runs of the command.
+  /// Returns whether --pipe waits for the end of a standard input that may never end, such as a
+  /// pipe. It is false with --transaction, and with -f, which divides the input into several runs.
   [[nodiscard]] bool pipes_open_input() const;
   /// Returns the hint that suggests -f for such an input.
   [[nodiscard]] std::string following_hint() const;

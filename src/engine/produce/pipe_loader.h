@@ -1,7 +1,8 @@
 #pragma once
-/// The RecordLoader of `spool produce --pipe`. It gives the input to the user's command byte for
-/// byte; the options for framing apply to the command's output. Lines, and the multi-line records
-/// of --record-start, matter here only as the places where one run of the command may end.
+/// Gives the input of `spool produce --pipe` to the user's command byte for byte. Options that
+/// divide text into records, such as --input, apply to the command's output. A run is one execution
+/// of the command. Input lines, and the multi-line records of --record-start, matter here only as
+/// the places where a run may end.
 
 #include <optional>
 
@@ -11,22 +12,28 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread. RecordLoader and TextSink describe the overrides.
+/// Serves one attempt, on one thread. The text between begin_run() and end_run() goes to one run,
+/// or with --batch to several.
 class PipeLoader final : public RecordLoader {
  public:
   /// `command` must be the same object as Parts::sink.
   PipeLoader(const Parts& parts, ProgramLoadSink& command);
 
   void begin_input(const std::string& path, const InputFile& file, Purpose purpose) override;
-  /// Returns true once the command has stopped reading standard input, so that an endless input
-  /// ends as in `yes | head`. It is false with -f or -T.
+  /// Returns true once the command has stopped reading spool's standard input, so that an endless
+  /// input ends as in `yes | head`. It is always false with -f (--follow) or -T (--tee).
   bool drops_rest_of_input() const override {
     const bool reads_stdin = options_.files.empty() && options_.command.empty();
     return reads_stdin && !options_.live_pipe && !options_.tee && command_.program().drops_input();
   }
+  /// Gives no hints about the start of the input, because only the command interprets that text.
   void inspect(const std::string& /*path*/, std::string_view /*start*/) override {}
+  /// `dialect` is that of the command's earlier CSV output for this file.
   void begin_run(const std::string& dialect) override { command_.file().dialect = dialect; }
+  /// Ends the run and updates `dialect`. `read` has the error if the command did not get all of its
+  /// text. Returns false if the load must stop.
   bool end_run(const Result<void>& read, std::string& dialect) override;
+  /// Drops the results of an atomic file. Returns false if they did not all wait in memory.
   bool roll_back(const TrackedFile& file) override;
 
  private:
@@ -38,8 +45,8 @@ class PipeLoader final : public RecordLoader {
 
   ProgramLoadSink& command_;
   const std::size_t line_bytes_max_ = *command_.line_bytes_max();
-  /// One run gets the input up to its end, so a line may have any length. Otherwise a line that
-  /// exceeds `line_bytes_max_` is a bad record.
+  /// If true, one run gets the input up to its end, so a line may have any length. If false, a line
+  /// that exceeds `line_bytes_max_` is a bad record.
   const bool gets_all_;
   std::optional<Regex> record_start_;
   LineSpan joined_;  ///< The lines so far of the multi-line record that is waiting for its end.

@@ -21,11 +21,11 @@ struct ProduceOptions : FileOptions {
   std::optional<std::string> topic;        ///< The target. Without one, each record names its own.
   std::optional<std::string> dead_letter;  ///< The topic of --dead-letter.
   ShapeOptions shape;
-  /// -f was given for standard input, so a pause ends a record of --record-start, or a run of
-  /// --pipe. FileOptions::follow is then false.
+  /// -f (--follow) was given for standard input. A pause in the input then ends a record of
+  /// --record-start, or a run of --pipe. FileOptions::follow is false in this case.
   bool live_pipe = false;
   std::vector<std::string> values;  ///< The records of --value.
-  /// It is false if no file, standard input or command output is to be read.
+  /// False if no file, standard input or command output is to be read, as with --value.
   bool read_input = true;
   bool one_tombstone = false;         ///< The only record is a tombstone for the key of -k.
   std::optional<std::int64_t> count;  ///< -c stops after this many records.
@@ -39,13 +39,13 @@ struct ProduceOptions : FileOptions {
   /// The command whose output is the input, with --transaction or --cursor-from.
   std::vector<std::string> command;
   std::optional<CursorOptions> cursor;  ///< It is set by --cursor-from or --set-cursor.
-  /// No option needs to look into a record; see OptionTraits::plain.
+  /// None of the given options needs to look at single records.
   bool only_plain_options = false;
-  /// Named files are decompressed. This is false with a framing that may hold binary data.
+  /// Files on the command line are decompressed. It is false if the input format may be binary.
   bool decompresses = true;
   bool previews_resume = false;  ///< --resume was given, but --dry-run has cleared `resume`.
 
-  /// Returns whether named files are read by FileLoader, and not by OnePassInput.
+  /// Returns whether files on the command line are read by FileLoader, and not by OnePassInput.
   [[nodiscard]] bool tracks_files() const { return resume || previews_resume || follow; }
   /// Returns whether --timestamp-format reads each line of the input, before filters and programs.
   [[nodiscard]] bool times_input() const {
@@ -61,8 +61,9 @@ struct ProduceOptions : FileOptions {
     const PartitionerKind kind = producer.partitioner.value_or(producer.default_partitioner);
     return kind == PartitionerKind::kRoundRobin || kind == PartitionerKind::kRandom;
   }
-  /// Returns how to convert an input to UTF-8. A framer that transcodes, as for JSON and CSV,
-  /// detects UTF-16 in any input. Lines are UTF-16 only in a `named` file with a byte order mark.
+  /// Returns how to convert an input to UTF-8. For formats such as JSON and CSV, UTF-16 is detected
+  /// in any input. Lines count as UTF-16 only in a file with a byte order mark. `named` says that
+  /// the input is a file on the command line, and not standard input or a command's output.
   [[nodiscard]] TextDecoder::Options decoding(const Framer& framer, bool named) const {
     using Utf16 = TextDecoder::Utf16;
     const Utf16 utf16 = framer.transcodes()     ? Utf16::kByMarkOrZeros
@@ -73,8 +74,8 @@ struct ProduceOptions : FileOptions {
   [[nodiscard]] FileText::Decoding file_decoding(const Framer& framer) const {
     return {decompresses, decoding(framer, true), pipes_archives};
   }
-  /// Returns the options for reading the input. With --pipe, `framing` describes the command's
-  /// output, so the result has the framing of plain lines instead.
+  /// Returns the options for reading the input. With --pipe, `framing` (how text is divided into
+  /// records) describes the command's output, so the returned options read plain lines instead.
   [[nodiscard]] FileOptions of_input() const {
     FileOptions out = static_cast<const FileOptions&>(*this);
     if (!piped) return out;

@@ -1,9 +1,12 @@
 #pragma once
-/// The LoadSink of `spool produce` with --exec, --pipe or --jq. It gives all records to a
-/// ProgramDriver, as one input partition, and ResultHooks supplies the rules for their results.
+/// Sends the records of `spool produce` to the user's program (--exec, --pipe or --jq). It gives
+/// them all to a ProgramDriver, as one input partition. ResultHooks supplies the rules for the
+/// results.
 ///
-/// If the program fails on one of several logs (a log is a file with its rotations), the others go
-/// on. That needs -f or --on-bad skip, and none of --dead-letter, --transaction and --strict.
+/// A log is an input file with its rotations, such as app.log and app.log.1. If the program fails
+/// on one of several logs, the other logs still load, provided that:
+/// - -f (--follow) or --on-bad skip is given, and
+/// - none of --dead-letter, --transaction and --strict is given.
 
 #include <memory>
 #include <set>
@@ -16,18 +19,19 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread, and borrows its arguments. LoadSink describes the overrides.
+/// Serves one attempt, on one thread, and borrows its arguments. Call start() once, begin_file()
+/// for each input, and then admit() and send() for each record. A function that sends returns false
+/// or nullopt if the ProgramDriver has stopped, as after a failure, and accepts no more input.
 class ProgramLoadSink final : public LoadSink {
  public:
   /// Holds what outlasts the attempts of a command.
   struct RestartState {
-    /// The program's error, if must_catch_up() has kept it. One last attempt reads up to the failed
-    /// record, so that the checkpoint is exactly there and the user can correct the rest of the
-    /// file.
+    /// The program's error, saved by must_catch_up() for the last attempt to report.
     std::optional<Error> failure;
-    /// The kind of error on a log that was left out while the others went on.
+    /// The error code of a log on which the program has failed while the other logs went on.
     std::optional<Errc> failed_file;
-    std::set<std::string> warned_mid_file;  ///< See the constructor of ResultHooks.
+    /// The files for which the user was told that a run of --pipe began in their middle.
+    std::set<std::string> warned_mid_file;
   };
   ProgramLoadSink(ProgramDriver& program, Framer& framer, LoadTarget& target,
                   BadRecordHandler& bad_records, RestartState& restart_state, Restarts& restarts,
@@ -42,6 +46,8 @@ class ProgramLoadSink final : public LoadSink {
         engine_(engine) {}
 
   Result<void> start(FileLoader* files) override;
+  /// Returns false, and handles the record as a bad one, if an earlier attempt met a broker's
+  /// refusal for it.
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
@@ -50,17 +56,24 @@ class ProgramLoadSink final : public LoadSink {
   bool roll_back(std::int64_t records, const std::string& log) override;
   void begin_file(const InputFile& file, TextSink::Purpose purpose) override;
   std::optional<std::size_t> line_bytes_max() const override { return line_bytes_max_; }
+  /// Keeps the results of an atomic file in memory, so that roll_back() can drop them.
   void begin_deferring() override { program_.defer_to(target_.numbers->deferred); }
   Result<void> drain() override { return program_.drain(); }
   std::optional<Error> program_failure() override;
+  /// Returns whether the program has failed on one log, and another attempt must load the others.
   bool holds_back_log() const override { return holds_back_log_ && program_.program_failed(); }
+  /// Returns whether the program's failure has left the checkpoint short of the failed record. If
+  /// so, it saves `error`, and the caller must run one last attempt. That attempt reads up to the
+  /// failed record and puts the checkpoint there, so that the user can correct the rest of the
+  /// file. Returns false in that last attempt, after a signal, for atomic files and with
+  /// --cursor-from.
   bool must_catch_up(const Error& error) override;
 
-  // PipeLoader uses the following functions. Those that send return nullopt as send_lines() does.
-  /// Works as the other send_lines(), but for lines of up to `line_max` bytes.
+  // PipeLoader uses the following functions. Those that send return the lines and bytes sent.
+  /// Sends whole lines from the front of `text`, and stops before one longer than `line_max` bytes.
   [[nodiscard]] std::optional<LineSpan> send_lines(std::string_view text, std::size_t line_max,
                                                    TimestampMs now);
-  /// Sends `text`, which has that many `lines`, as one record, so that no --batch divides it.
+  /// Sends the `lines` lines of `text` as one record, so that --batch cannot divide them.
   [[nodiscard]] std::optional<LineSpan> send_joined(std::string_view text, std::int64_t lines,
                                                     TimestampMs now);
   /// Sends text that has no line end. With `goes_on`, more of the same line follows.
@@ -89,12 +102,16 @@ class ProgramLoadSink final : public LoadSink {
   ResultHooks hooks_{program_, target_, restart_state_.warned_mid_file, options_, engine_};
   /// The file of the next record.
   std::shared_ptr<InputFile> file_ = std::make_shared<InputFile>();
-  bool is_archive_ = false;  ///< That file is an archive, for which the command must give a result.
+  /// The file is an archive that spool cannot unpack, such as a zip file. It goes whole to the
+  /// --pipe command, which must give at least one result for it.
+  bool is_archive_ = false;
   FileLoader* files_ = nullptr;
-  std::string text_;  ///< With `headers_`, it is scratch space for one record.
+  /// Scratch space for one record, as is `headers_`.
+  std::string text_;
   std::vector<HeaderView> headers_;
   bool holds_back_log_ = false;  ///< The next attempt must leave out the log that has failed.
-  /// --jq iterates over its input, and the warning that arrays are already split is still due.
+  /// The --jq filter has `.[]`, and the user is not yet warned that --input json also splits
+  /// arrays.
   bool warns_of_split_ = options_.program.jq && options_.program.jq->iterates_input();
   bool warned_of_partitions_ = false;
 };

@@ -1,9 +1,11 @@
 #pragma once
-/// Turns the input text of `spool produce` into records. OnePassInput or FileLoader gives it the
-/// text. It asks the Framer for each record, applies -c, the filters and --rate, and passes the
-/// record to the LoadSink, or a bad one to the BadRecordHandler. Plain lines, which need no parsing
-/// (ProduceOptions::plain_lines()), go to the sink in blocks. PipeLoader and CursorLoader extend
-/// it.
+/// Turns the input text of `spool produce` into records. OnePassInput or FileLoader supplies the
+/// text. The loader asks the Framer for each record, and applies -c (--count), the filters and
+/// --rate. It passes a good record to the LoadSink, and a bad one to the BadRecordHandler. Plain
+/// lines go to the sink in blocks. PipeLoader and CursorLoader extend this class.
+///
+/// After the user's program has failed, the checkpoint may lag the records that the program has
+/// processed. To catch up is to read those records again, only to advance the checkpoint.
 
 #include <optional>
 #include <string_view>
@@ -15,9 +17,10 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread. For each input, call begin_input() and then parse_text();
-/// FileLoader does so through the overrides, which TextSink describes. A function that parses or
-/// sends returns false if the load must stop: -c is reached, or the Downstream has failed.
+/// Serves one attempt, on one thread. For each input, OnePassInput calls begin_input() and then
+/// parse_text(). FileLoader calls begin_file() and parse() instead, which wrap those two. A
+/// function that parses or sends returns false if the load must stop: -c is reached, or the
+/// Downstream has failed. parse() has further reasons.
 class RecordLoader : public TextSink {
  public:
   /// Names the collaborators, all of which are borrowed.
@@ -36,7 +39,8 @@ class RecordLoader : public TextSink {
 
   /// Lowers the limit of -c by the records that earlier attempts have stored.
   void deduct_from_count(std::int64_t records) { count_max_ -= records; }
-  /// Treats every file as Purpose::kCatchUp, for the attempt that follows a program's failure.
+  /// Makes this attempt only catch up. Parsing then fails with Errc::kCancelled at the first record
+  /// that the program has not processed.
   void only_catch_up() { only_catches_up_ = true; }
   [[nodiscard]] bool count_reached() const { return sink_.accepted() >= count_max_; }
 
@@ -51,31 +55,44 @@ class RecordLoader : public TextSink {
   [[nodiscard]] Result<void> send_given();
   /// Handles as a bad record a line that the caller has removed from the input.
   [[nodiscard]] Result<void> reject_line(std::string_view line, const Error& why);
-  /// Stores much of a large file on two threads, with feed_run(), and returns the number of
-  /// records. Returns nullopt unless plain lines come next, there is no program, and kFeedBytesMin
-  /// are left.
+  /// Stores most of the open file on two threads, and returns the number of records stored.
+  /// `buffer` has the text that is read but not stored, both before and after the call. Returns
+  /// nullopt and stores nothing if there is a program, if the next records are not plain lines, or
+  /// if less than kFeedBytesMin (4 MiB) of the file is left.
   [[nodiscard]] std::optional<std::int64_t> send_in_bulk(Input& input, Buffer& buffer);
   /// Returns whether any further input would be dropped, so that reading can stop.
   [[nodiscard]] virtual bool drops_rest_of_input() const { return false; }
 
+  // The overrides below implement TextSink, mainly for FileLoader.
   void begin_file(const TrackedFile& file, Purpose purpose) override;
   LastEventTimes& log_times() override { return target_.shaper()->times().logs; }
   void inspect(const std::string& path, std::string_view start) override {
     observer_.inspect(path, start);
   }
+  /// Works as parse_text(), and also sets `progress.keep_reason`. It also returns false after a
+  /// signal, after a failed write to stdout, or if the topic has gained partitions that only a new
+  /// attempt can use.
   Result<bool> parse(std::string_view text, bool eof, ParseProgress& progress) override;
+  /// These two begin and end a run of the --pipe command, so only PipeLoader implements them.
   void begin_run(const std::string& /*dialect*/) override {}
   bool end_run(const Result<void>& /*read*/, std::string& /*dialect*/) override { return true; }
+  /// With `defers`, the file's records wait in memory if they fit, so that roll_back() can drop
+  /// them.
   void begin_atomic_file(const TrackedFile& file, bool defers) override;
   Result<LoadStats> end_atomic_file() override;
+  /// Drops the records of the atomic file. Returns false if they did not all wait in memory.
   bool roll_back(const TrackedFile& file) override;
   Risk retention_risk(const LoadStats& stored) override { return target_.retention->risk(stored); }
   std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override {
     return observer_.rerun_hint(file, changes);
   }
+  /// Describes what the expressions of --where and --jq need, such as fields.
   Expressions expressions() override;
+  /// Returns whether the evidence (which of those fields each file has) covers all records parsed
+  /// so far. With --jq or --pipe that requires `waits`, which waits for the program.
   bool has_all_evidence(bool waits) override;
   std::optional<Error> program_failure() override { return sink_.program_failure(); }
+  /// Waits until `until_ms`, or until `fd` is readable. Returns false if the load must stop.
   bool pause(std::int64_t until_ms, int fd) override {
     return !restarts_.wanted() && waiter_.wait(until_ms, fd) &&
            !(options_.follow && stops_for_partitions());
@@ -84,6 +101,8 @@ class RecordLoader : public TextSink {
     observer_.progress().update(done, sink_.accepted(), {done, total});
   }
   void on_working() override { restarts_.on_working(); }
+  /// Reports that -f (--follow) has reached the end of its input. Despite its name, this is
+  /// unrelated to a program's failure.
   void on_caught_up() override;
 
  protected:
@@ -92,14 +111,15 @@ class RecordLoader : public TextSink {
                                                    ParseProgress& progress);
   /// Parses and handles only the next record, or other piece of text, at the front of `text`.
   [[nodiscard]] Result<bool> parse_next(std::string_view text, bool eof, ParseProgress& progress);
-  // CursorLoader overrides these three, because its input repeats records. If one of the first two
-  // returns false, the record or the malformed text is dropped without being counted.
+  // CursorLoader overrides these three, because its input repeats records. is_new() tests a record,
+  // and is_new_text() malformed text. If the answer is false, that input is dropped uncounted.
   [[nodiscard]] virtual Result<bool> is_new(const ParsedRecord& /*parsed*/) { return true; }
   [[nodiscard]] virtual Result<bool> is_new_text(std::string_view /*text*/) { return true; }
-  /// Is called when a record has passed the filters.
+  /// Reports that a record has passed the filters.
   virtual void on_selected() {}
 
-  /// Fails with Errc::kCancelled if this attempt only catches up, and the next record is a new one.
+  /// While catching up, fails with Errc::kCancelled if the program has not processed the next
+  /// record.
   [[nodiscard]] Result<void> stop_if_caught_up() const {
     return catches_up() && !target_.numbers->is_ahead() ? fail(Errc::kCancelled, "")
                                                         : Result<void>();
@@ -139,12 +159,12 @@ class RecordLoader : public TextSink {
   const EngineContext& engine_;
   std::optional<InputFilter> filter_;
   std::string file_name_;
-  /// What the filters have met in the present file; it may be null.
+  /// Which fields the filters have found or missed in the present file. It may be null.
   std::shared_ptr<FieldEvidence> evidence_;
   /// The limit of -c for this attempt.
   std::int64_t count_max_ = options_.count.value_or(INT64_MAX);
   std::int64_t filtered_ = 0;  ///< The number of records that the filters have dropped.
-  /// This is the state before an atomic load whose records are deferred, for rolling it back.
+  /// The state before an atomic file whose records wait in memory. roll_back() restores it.
   struct {
     std::int32_t source = 0;
     Offset number;

@@ -1,11 +1,11 @@
 #pragma once
-/// Translates the options of `spool produce` into the RunnerOptions of its program: how results are
-/// framed, filtered and timed, and the callbacks that the Runner makes for them. ProgramLoadSink
-/// owns it.
+/// Builds the RunnerOptions for the program of `spool produce`. They say how the program's output
+/// is divided into results, filtered and timestamped. This class also implements their callbacks.
+/// ProgramLoadSink owns it.
 ///
-/// A result comes long after its input was read. So a callback finds the input's file by the offset
-/// that the ProgramDriver gave the input, and adds any keep reason for --after straight to the
-/// checkpoint, as a note.
+/// A result comes long after its input was read, when the loader may be at another file. So each
+/// callback gets the offset that the ProgramDriver gave the input record, and finds the file by
+/// that offset. A keep reason for the file goes straight to the checkpoint, as a note.
 
 #include <optional>
 #include <set>
@@ -20,8 +20,8 @@ namespace spool {
 /// Serves one attempt, on one thread, and borrows its arguments.
 class ResultHooks {
  public:
-  /// `warned_mid_file` has the files for which the user was told that a run of --pipe began in
-  /// their middle. It outlasts the attempt, so that each is named once.
+  /// `warned_mid_file` lists the files for which the user was told that a run of --pipe began in
+  /// the middle of the file. The set outlasts the attempt, so that each file is named once.
   ResultHooks(ProgramDriver& program, LoadTarget& target, std::set<std::string>& warned_mid_file,
               const ProduceOptions& options, const EngineContext& engine)
       : program_(program),
@@ -32,7 +32,8 @@ class ResultHooks {
 
   /// Returns the options, whose callbacks borrow this object. Call it after LoadTarget::open().
   [[nodiscard]] RunnerOptions make_runner_options();
-  /// Returns the TrackedFile::source of the file of the input at `offset`. It requires --resume.
+  /// Returns the number (TrackedFile::source) of the file that the input record at `offset` came
+  /// from. It requires --resume.
   [[nodiscard]] std::int32_t file_number_at(Offset offset) const;
 
  private:

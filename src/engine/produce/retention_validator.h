@@ -1,8 +1,8 @@
 #pragma once
 /// Keeps `spool produce --resume --after` from deleting a file whose records the topic's retention
-/// may delete at once. It compares the age and size of the records of one reading of a file with
-/// retention.ms and retention.bytes. LoadTarget owns it, and DirectLoadSink or ResultHooks feeds
-/// it.
+/// may delete at once. It compares the records' age with retention.ms, and their total size with
+/// retention.bytes. The total covers one reading: the text that is read from a file in one go.
+/// LoadTarget owns the validator, and DirectLoadSink or ResultHooks feeds it.
 
 #include <map>
 #include <memory>
@@ -18,8 +18,9 @@ namespace spool {
 /// Call begin() for each reading of a file, and add() for its records. It is for one thread.
 class RetentionValidator {
  public:
-  /// Borrows the first three arguments. With `rereads_config`, it notices a change of retention on
-  /// a cluster too. Set that for --after and --strict, whose outcome depends on the result.
+  /// Borrows the first three arguments. A change of retention in a log directory is always noticed,
+  /// but on a cluster only with `rereads_config`. Set that flag for --after and --strict, whose
+  /// outcome depends on the limits.
   RetentionValidator(Backend& backend, const TopicProducer& topic, const ProducerOptions& options,
                      bool rereads_config)
       : backend_(backend), topic_(topic), options_(options), rereads_config_(rereads_config) {}
@@ -36,18 +37,19 @@ class RetentionValidator {
     std::optional<PartitionId> partition;  ///< It is nullopt if they are spread evenly.
   };
   /// Counts the records. Returns kOversized if the reading now exceeds retention.bytes in a
-  /// partition, or else kExpired if they are too old. With a transactional producer it always
-  /// returns kNone, because an atomic load is validated as a whole, from stats().
+  /// partition, or else kExpired if the records are too old, or else kNone. With a transactional
+  /// producer it always returns kNone, because an atomic file is checked as a whole, with stats()
+  /// and risk().
   [[nodiscard]] KeepReason add(const Records& records, TimestampMs now) {
     stats_.records += records.count;
     return retention_bytes_ < 0 && now - records.timestamp <= retention_ms_
                ? KeepReason::kNone
                : add_at_risk(records, now);
   }
-  /// Sums up the records since begin(), at the end of an atomic load.
+  /// Sums up the records since begin(). Call it at the end of an atomic file.
   [[nodiscard]] TextSink::LoadStats stats() const;
-  /// Checks the stats() of a file that was stored earlier against the topic as it is now. The
-  /// reason is kNone if the records are within the limits, and none of them can have been deleted.
+  /// Checks the stats() of a file that was stored earlier against the topic as it is now. The keep
+  /// reason is kNone if the records are within the limits and retention cannot have deleted any.
   [[nodiscard]] TextSink::Risk risk(const TextSink::LoadStats& stored);
 
  private:
@@ -76,7 +78,7 @@ class RetentionValidator {
   std::int64_t safe_start_sum_ = -1;  ///< The cached StartSums::safe.
   std::int64_t refetch_ms_ = 0;       ///< The steady-clock time at which that cache expires.
   std::int64_t expired_records_ = 0;
-  /// This has the estimated bytes of each partition since begin(); nullopt stands for all of them.
+  /// The estimated bytes of each partition since begin(). The key nullopt has those spread evenly.
   std::map<std::optional<PartitionId>, std::int64_t> partition_bytes_;
 };
 

@@ -3,17 +3,21 @@
 /// replay`, and saves in the file of --resume how far the input is processed. ProgramDriver owns
 /// it, a Runner adds results to it and commits them, and it sends them to the target's Producer.
 ///
-/// The command reads ahead of the program, so a checkpoint that it asks for is deferred until the
-/// records before it are committed. Each commit saves the last such checkpoint, and for each source
-/// (a file, or a replayed partition) the last record whose results are stored. A rerun of produce
-/// reads from the checkpoint, and skips the records up to that one. A replay can start at any
-/// offset, so it just advances the checkpoint past that record.
+/// The command reads ahead of the program. So when it asks for a checkpoint, the checkpoint is
+/// deferred: it waits until all records before it are committed, and is then called due. Each
+/// commit saves the newest due checkpoint. It also saves the program's progress, which is the last
+/// record of each source whose results are stored.
 ///
-/// Results wait in HeldResults until their commit. They are sealed, which means synced to a file
-/// that a rerun stores from, before they are sent to a directory with --resume. The output of one
-/// run of --pipe may be too large for one checkpoint, so it is stored in parts, and is sealed by
-/// the end of the first. The checkpoint of each part but the last has the input positions from
-/// before the run, and the number of sealed entries that are stored.
+/// For example, the checkpoint may be at line 100 of a file, and the progress at line 130. A rerun
+/// of produce then reads from line 100, and skips the lines through 130. A replay can start at any
+/// offset, so it just advances the checkpoint past the progress.
+///
+/// Results wait in HeldResults until their commit. With --resume and a directory as the target,
+/// they are sealed before they are sent: synced to a file, from which a rerun can store them.
+///
+/// The output of one run of --pipe may be too large for one checkpoint. It is then stored in parts,
+/// and all of it is sealed by the end of the first part. Until the last part, each checkpoint has
+/// the input positions from before the run, and the number of sealed entries that are stored.
 
 #include <deque>
 #include <map>
@@ -34,13 +38,13 @@ namespace spool {
 /// After the first error, which status() keeps, nothing may be stored or saved.
 class CheckpointedOutput final : public ProgramOutput {
  public:
-  /// Borrows all its arguments. `piped` says that the program is --pipe, whose commits have any
-  /// size.
+  /// Borrows all its arguments. `piped` says that the program is --pipe, whose commits can have any
+  /// size. `refusal` passes what is known of a refused result from one attempt to the next.
   CheckpointedOutput(Producer& target, InputQueue& queue, Backend& backend, bool piped,
                      const EngineContext& engine, ResultRefusal& refusal);
 
-  /// The caller sets this if records that it has not queued still need the program. The last
-  /// checkpoint then keeps the program's progress, as that of an interrupted run does.
+  /// Makes the last checkpoint say that the next run needs the program too, as after an
+  /// interruption. The caller sets this if it leaves records that it has not queued.
   bool unfinished = false;
 
   /// Reads the program's progress from the resume file, and finds results that an earlier run has
@@ -50,19 +54,19 @@ class CheckpointedOutput final : public ProgramOutput {
   /// Returns the checkpoint note which says that --on-bad skip has left out a result of `source`.
   using SkipNote = std::function<std::string(std::int32_t source)>;
   struct Targets {
-    std::vector<ResultRoute> routes;        ///< The index is the id of an input partition.
+    std::vector<ResultRoute> routes;        ///< The target of each input partition, by its id.
     TopicProducer* dead_letters = nullptr;  ///< This is the topic of --dead-letter, or null.
     /// The producer of `dead_letters` if that is not the target, or else null. Such dead letters
     /// are stored before the results, and at least once.
     Producer* dead_letter_producer = nullptr;
-    /// It is called before each commit, unless it is empty.
+    /// If set, this is called before each commit.
     std::function<Result<void>()> before_commit = {};
     SkipNote skip_note = {};
     BadRecordPolicy bad_records = {};
   };
   /// Sets the topics, and stores the rest of the sealed results that load() has found. Returns
-  /// Errc::kConflict if the target has records from an interrupted run without a program, or
-  /// results that no sealed file explains.
+  /// Errc::kConflict if the target has records from an interrupted run that had no program. It also
+  /// does if the target has results that neither the checkpoint nor the sealed file accounts for.
   [[nodiscard]] Result<void> start(Targets targets);
   /// Returns the first error of the target. The command handles it, and the runner only gets
   /// Errc::kCancelled.
@@ -82,13 +86,15 @@ class CheckpointedOutput final : public ProgramOutput {
     return file_ != nullptr && !targets_.bad_records.stops(RecordFault::kRefused);
   }
   /// After a failure, returns whether another attempt may get past a refused result. If so, it
-  /// leaves in the ResultRefusal what that attempt must do; see held_refusals.cc.
+  /// tells that attempt, through `refusal`, which result to leave out, or to seal all results first
+  /// so that the refused one can be found.
   [[nodiscard]] bool retries_refusal();
   /// Removes from the record counters the commits that the failed target has not saved. It changes
   /// nothing while the outcome of a commit is unknown.
   void uncount_unsaved();
-  /// Returns how many bytes of input may wait for a commit: from 32 KiB to 24 MiB. With --resume it
-  /// follows the free disk space, or on a cluster without --pipe the speed of the last commits.
+  /// Returns how many bytes of input may wait for a commit: from 32 KiB to 24 MiB. With --resume
+  /// the free disk space decides. If the target is a cluster and the program is not --pipe, the
+  /// speed of the last commits decides instead.
   [[nodiscard]] std::size_t window_bytes() const { return window_bytes_; }
 
   /// Returns the offset of the last record of `source` whose results are stored, or nullopt if the
@@ -97,13 +103,14 @@ class CheckpointedOutput final : public ProgramOutput {
   /// Returns how many records of all sources are processed. The queue's offsets start there, so
   /// that the records of a single file get the same offsets in each run.
   [[nodiscard]] std::int64_t count_processed() const;
-  /// Returns how many records from `origin` on an earlier run has processed. The caller skips them.
+  /// Returns how many records the caller must skip, starting at `origin`, because an earlier run
+  /// has processed them.
   [[nodiscard]] std::int64_t count_repeated(const RecordOrigin& origin) const {
     if (unverified_.empty() || !unverified_.contains(origin.source)) return 0;
     return std::max<std::int64_t>(*processed(origin.source) + 1 - origin.offset, 0);
   }
-  /// Checks the last of those records against its saved checksum. Returns Errc::kConflict if the
-  /// file now has another record there, unless --skip-doubtful is given.
+  /// Checks the last record to skip against its saved checksum. Returns Errc::kConflict if the file
+  /// now has another record there, unless --skip-doubtful is given.
   [[nodiscard]] Result<void> verify(const InputSource& source, std::uint64_t checksum);
 
   /// Keeps a copy of `input`, which becomes due once all records queued so far are committed. At
@@ -113,8 +120,8 @@ class CheckpointedOutput final : public ProgramOutput {
   /// saved.
   void add_note(const std::string& text);
   [[nodiscard]] bool has_due_checkpoint() const;
-  /// Saves the newest due checkpoint, or else the previous one, with the program's progress.
-  /// Save::kLast also removes the file of results.
+  /// Saves the newest due checkpoint with the program's progress. If none is due, it saves the
+  /// previous checkpoint again. Save::kLast also removes the file of results.
   [[nodiscard]] Result<void> save(Producer::Save save, bool input_ended = false);
   /// Returns whether results are stored for a record that the last checkpoint has not passed. It is
   /// always false in a replay.
@@ -129,8 +136,8 @@ class CheckpointedOutput final : public ProgramOutput {
   Result<void> add_lines(TopicProducer& topic, PartitionId partition,
                          const ResultLines& lines) override;
   void discard() override;
-  /// Gives committed results to `records` instead of the target while `records` is active, so that
-  /// an atomic file can still be rolled back. The target must be transactional.
+  /// Lets an atomic file be rolled back. While `records` is active, committed results are held back
+  /// there, and do not go to the target. The target must be transactional.
   void defer_to(DeferredRecords& records) {
     deferred_results_ = &records;
     program_before_ = program_;
@@ -146,8 +153,8 @@ class CheckpointedOutput final : public ProgramOutput {
   Result<std::optional<std::string>> committed_metadata(int id) override;
 
  private:
-  /// This QueuedHead::partition stands for a refused result that was removed. Its number stays
-  /// unused.
+  /// As a QueuedHead::partition, this marks the place of a refused result that was removed. The gap
+  /// lets the later results keep their numbers.
   static constexpr std::int32_t kGap = -1;
 
   enum class Phase : std::uint8_t {
@@ -245,7 +252,7 @@ class CheckpointedOutput final : public ProgramOutput {
   HeldResults held_;
   Targets targets_;
   std::vector<TopicProducer*> topics_;  ///< The index is QueuedHead::topic.
-  std::size_t unrotated_bytes_ = 0;     ///< So much was added since a partitioner last moved on.
+  std::size_t unrotated_bytes_ = 0;     ///< Bytes added since keyless results changed partition.
   bool flushed_ = true;            ///< It is false while Producer::flush() must be called again.
   Origin origin_ = Origin::kNone;  ///< The last results were sent with this.
   /// The last results were sealed before any was sent, so the next attempt can leave one out.
@@ -264,9 +271,9 @@ class CheckpointedOutput final : public ProgramOutput {
   std::set<std::int32_t> unverified_;
   InputProgress saved_;  ///< This is the newest checkpoint that has become due.
   std::deque<Deferred> deferred_;
-  /// In a directory, the results are a source of their own, whose offsets number them so that a
-  /// rerun finds those that are stored. This is the number of that source. A job that has moved
-  /// to a cluster has it too, while results that it stored in the directory are unsaved.
+  /// The number of the source that stands for the results. In a directory, results count as a
+  /// source of their own, whose offsets number them, so that a rerun can tell which are stored. A
+  /// job that has moved to a cluster keeps this source until a checkpoint covers those results.
   std::optional<std::int32_t> results_source_;
   /// The topics of the sealed results that load() has found for start(). "-" stands for no topic.
   std::optional<std::vector<std::string>> sealed_topics_;

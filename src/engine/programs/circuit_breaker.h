@@ -1,11 +1,11 @@
 #pragma once
-/// Distinguishes an outage of the service that the command of `--exec -j` uses from scattered bad
-/// records.
+/// Holds back new jobs of `--exec -j` while a service that the command uses seems to be down. Each
+/// new job would only use up its retries and become a dead letter.
 ///
-/// The breaker opens once enough new jobs have failed in a row, and any success closes it. While it
-/// is open, ExecRunner holds new jobs back, because each would only use up its retries and become a
-/// dead letter. One trial job is admitted after each wait, so that a row of bad records cannot stop
-/// the queue for good. The breaker does no I/O, has no clock, and is not thread-safe.
+/// The breaker opens once `failures_to_open` new jobs have failed in a row, and any success closes
+/// it. While it is open, ExecRunner starts only a trial: one new job after each pause. Trials keep
+/// a series of bad records from stopping the queue for good. The breaker does no I/O, has no clock,
+/// and is not thread-safe.
 
 #include <cstddef>
 #include <cstdint>
@@ -33,11 +33,11 @@ class CircuitBreaker {
   /// Returns whether the partition may add a job while its other jobs wait for their retries.
   [[nodiscard]] bool admits(int id) const { return !is_open() || trial_ == id; }
 
-  /// If the breaker is open and the wait is over, gives a trial to the next of the `held`
-  /// partitions in turn, and starts the next wait. That replaces an unused trial. `held` lists the
-  /// partitions whose records are held back, in ascending order.
+  /// Gives a trial to the next of the `held` partitions in turn, and starts the next pause. The new
+  /// trial replaces an unused one. Does nothing unless the breaker is open and the pause is over.
+  /// `held` lists the partitions whose records are held back, in ascending order.
   void offer_trial(std::span<const int> held, std::int64_t now_ms);
-  /// Uses up the partition's trial, if it has one, because it has added a job.
+  /// Notes that the partition has added a job, which uses up its trial if it has one.
   void on_new_job(int id);
 
  private:

@@ -1,6 +1,7 @@
 #pragma once
 /// Runs the user's command, as for --exec, --run or --pipe, in a child process. A runner owns one
-/// CommandLauncher, which makes a Command for each run. process.h documents how to drive a Command.
+/// CommandLauncher, which makes a Command for each run. The runner calls the Command's start(), and
+/// then write(), read() and poll() until poll() reports the end.
 ///
 /// --pipe uses bash, --run uses no shell of the user's, and the other options use sh. If a command
 /// begins with `set -o pipefail` and sh lacks that, it gets bash too.
@@ -26,9 +27,8 @@ namespace spool {
 /// Holds what all runs of a command share, and must outlive them. It is not thread-safe.
 class CommandLauncher {
  public:
-  /// Analyses the command in `options` at once, so that must not change later. It borrows the
-  /// options and the engine context. If `scratch_dir` is not writable, $TMPDIR or /tmp takes its
-  /// place.
+  /// Borrows the options and the engine context. The command in `options` is analysed here, and
+  /// must not change later. If `scratch_dir` is not writable, $TMPDIR or /tmp takes its place.
   CommandLauncher(const GroupOptions& options, const EngineContext& engine,
                   std::string scratch_dir);
   ~CommandLauncher();
@@ -38,10 +38,11 @@ class CommandLauncher {
   /// Returns a Process that is not started yet. It is a Command, unless a simulator supplies its
   /// own.
   [[nodiscard]] std::unique_ptr<Process> make();
-  /// Copies to spool's standard error what the daemons that finished runs left behind have written
-  /// to theirs. Only --dead-letter makes that a pipe. The runner calls this in each poll.
+  /// Copies the error output of daemons to spool's standard error. A daemon is a background process
+  /// that has outlived its run. This matters only with --dead-letter, where a command's standard
+  /// error is a pipe to spool. The runner calls this in each poll.
   void relay_daemons();
-  /// Adds the pipes of those daemons.
+  /// Adds the daemons' pipes to `wait`.
   void prepare_wait(WaitSet& wait) const;
 
  private:
@@ -68,8 +69,8 @@ class CommandLauncher {
   std::vector<int> daemon_fds_;  ///< These pipes of standard error have outlived their runs.
   std::vector<Buffer> spare_blocks_;
   std::size_t blocks_made_ = 0;
-  /// A run has left a process that keeps its standard output open, so later runs are not waited
-  /// for.
+  /// A run has left a daemon that keeps standard output open. Later runs therefore do not wait for
+  /// the output of background processes.
   bool leaves_daemons_ = false;
 };
 
@@ -79,16 +80,20 @@ class CommandLauncher {
 [[nodiscard]] Result<void> prepare_program(const GroupOptions& options,
                                            const EngineContext& engine);
 
-/// Returns the level at which to report input that the command has left unread. That is a warning,
-/// unless the command begins with head(1), whose purpose it is.
+/// Returns the level at which to report input that the command has left unread: a warning, unless
+/// the command begins with head(1), which is meant to stop early.
 [[nodiscard]] Level level_of_unread_input(const GroupOptions& options);
 
 /// Manages one run of the command. When it is stopped, all its processes are signalled, and the run
 /// ends only once they are gone.
 ///
-/// Captured output is stored in `blocks_`, then in a scratch file, and then in `tail_`. After the
-/// shell has succeeded, background processes may still print. --pipe waits until they close the
-/// output. --exec waits for 3 seconds, and then warns and drops the rest.
+/// Captured output begins in memory, and continues in a scratch file if it is long. After the shell
+/// has succeeded, background processes may still print. --pipe waits until they close the output.
+/// --exec waits for 3 seconds, and then warns and drops the rest.
+///
+/// The overrides behave as in Process. set_input_file() and write_ahead() supply input before
+/// start(). unread() counts the input that the command has not read. After the end, shrink() frees
+/// all but the output.
 class Command final : public Process {
  public:
   explicit Command(CommandLauncher& launcher) : launcher_(launcher) {}
@@ -135,7 +140,8 @@ class Command final : public Process {
   int output_fd_ = -1;
   int errors_fd_ = -1;  ///< With --dead-letter, standard error passes through this pipe.
   UniqueFd statuses_;   ///< The shell writes the statuses of a pipeline's stages to this file.
-  /// These are those statuses, if they only explain the shell's status and do not replace it.
+  /// The statuses of the stages, when they serve only for hints and warnings. It is unset for a
+  /// lone pipeline of --pipe, where they decide the run's status.
   std::optional<std::vector<int>> stage_statuses_;
   /// The input is a file whose access time was zeroed, to detect a read.
   bool shows_access_ = false;

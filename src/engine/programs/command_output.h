@@ -24,9 +24,9 @@ class CommandOutput {
       : rules_(rules), records_(records), origin_(origin), pass_(pass) {}
 
   /// Makes records from the front of `text`, and removes what it has used. An incomplete last
-  /// record stays for the next call, unless `eof` says that the output ends here. No output at all
-  /// goes to ResultBuilder::add_no_output(). Fails at the first bad record that is not skipped;
-  /// earlier records have then been added.
+  /// record stays for the next call, unless `eof` says that the output ends here. Fails at the
+  /// first bad record that is not skipped; earlier records have then been added. If the command
+  /// printed nothing for a tombstone, --keep-metadata may forward the tombstone.
   [[nodiscard]] Result<void> parse(Buffer& text, bool eof);
 
  private:
@@ -43,16 +43,17 @@ class CommandOutput {
 };
 
 /// Returns a line length beyond which output is certain to be refused as a record, so that the
-/// command can be stopped early. Returns nullopt with --on-bad skip, and for framings other than
-/// delimited text, JSON and whole output.
+/// command can be stopped early. There is a limit only if `framing` splits the output at a
+/// delimiter, parses it as JSON, or takes it as one record. Returns nullopt otherwise, and with
+/// --on-bad skip.
 [[nodiscard]] std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing);
 /// Returns the error for a command that has exceeded that limit. `flag` is its option, such as
 /// --exec.
 [[nodiscard]] Error line_limit_error(std::string_view flag, const FramingOptions& framing);
 
 /// Copies the output of a command with Process::Output::kCaptured to standard output. Unless `raw`
-/// is set, control characters are escaped on a terminal. With `cut_off`, which is for a failed run,
-/// an unfinished last line is left out, since the next run's output would continue it.
+/// is set, control characters are escaped on a terminal. Set `cut_off` for a failed run: an
+/// unfinished last line is then left out, since the next run's output would continue that line.
 [[nodiscard]] Result<void> print_captured_output(Process& command, bool raw, bool cut_off = false);
 
 }  // namespace spool

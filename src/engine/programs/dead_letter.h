@@ -16,16 +16,16 @@
 
 namespace spool {
 
-/// Opens the topic. A missing one is created like `spec`, but keeps its records for ever and
-/// accepts as large a record as the cluster allows: a dead letter has more headers than its record,
-/// and may be less compressed.
+/// Opens the dead-letter topic. A missing topic is created like `spec`, but keeps its records for
+/// ever. It also accepts as large a record as the cluster allows, because a dead letter has more
+/// headers than the original, and may be less compressed.
 [[nodiscard]] Result<TopicProducer*> open_dead_letter_topic(Producer& producer,
                                                             const std::string& name,
                                                             TopicSpec spec);
 
-/// Makes, counts and reports dead letters. Its owner sends and commits them, and then calls
-/// committed(), report() or discard(). So the user hears of a dead letter only once it is stored.
-/// One thread uses it.
+/// Makes, counts and reports dead letters. Call add() for each, and commit them. Then call
+/// committed() or report(), or discard() if they were not stored. So the user hears of a dead
+/// letter only once it is stored. One thread uses the class.
 class DeadLetters {
  public:
   explicit DeadLetters(RecordCounters& counters) : counters_(counters) {}
@@ -34,7 +34,7 @@ class DeadLetters {
   struct Facts {
     InputPlace place;
     Failure failure;
-    /// The headers include the exit status and the number of attempts.
+    /// If true, the headers include the program's exit status and how often it was tried.
     bool has_program = false;
     std::optional<std::string> group = {};
     /// If set, the record is a result that this topic has refused, and `place` is not used.

@@ -1,7 +1,8 @@
 #pragma once
-/// Runs the command of `consume --offsets-from`, which prints how far the user's own store, such as
-/// a database, has got. Subscription asks it where to start newly assigned partitions. ExecRunner
-/// asks it after a job has failed, because the job may have stored its records anyway.
+/// Runs the command of `consume --offsets-from`, which prints the offsets that the user's own
+/// store, such as a database, has reached. consume starts newly assigned partitions at those
+/// offsets. It also runs the command after a job has failed, because the job may have stored its
+/// records anyway.
 
 #include <optional>
 #include <string>
@@ -20,9 +21,10 @@ class ExternalOffsets {
   /// Runs the command, waits for its end, and returns the next offset of each partition that it has
   /// printed as a line `TOPIC PARTITION OFFSET`. --exec-timeout applies, but --retries does not.
   ///
-  /// After a status of --retry-on, it returns nullopt, and keeps doing so without a run until the
-  /// retry delay is over. Any other failure of the command is an error, as are a malformed line,
-  /// two different offsets for a partition, and more than 16 MiB of output.
+  /// Returns nullopt, meaning "ask again later", if the command exits with a status of --retry-on.
+  /// Until the retry delay is over, further calls return nullopt without running the command. Any
+  /// other failure of the command is an error. So are a malformed line, two different offsets for a
+  /// partition, and more than 16 MiB of output.
   [[nodiscard]] Result<std::optional<PartitionOffsets>> ask();
 
  private:

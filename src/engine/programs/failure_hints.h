@@ -14,23 +14,26 @@ namespace spool {
 /// dead-letter or skip. A hint that does not apply may be an empty string.
 [[nodiscard]] Hints hints_for_failure(const RunnerOptions& rules, const InputPlace& first,
                                       Outcome outcome, const CommandEnd& end);
-/// Returns the hint to add --dead-letter, with a topic named after `at`. It is empty if the option
-/// is given already, or is not allowed: with --offsets-file, or with neither a group nor a target.
+/// Returns the hint to add --dead-letter, as in "--dead-letter orders.dlq" if `at` is in orders.
+/// The hint is empty if the option is given already. It is also empty where the option is not
+/// allowed: with --offsets-file, or with neither a group nor a target topic.
 [[nodiscard]] std::string dead_letter_hint(const RunnerOptions& rules, const TopicPartition& at);
-/// Returns the hint with the spool command that moves consume past the failed record. All earlier
-/// records must be committed. `kept_jobs` is the number of finished jobs in the FinishedJobCache
+/// Returns the hint with the spool command, such as reset-offsets, that moves consume past the
+/// failed record. All earlier records must be committed. `kept_jobs` is the number of kept jobs
 /// that the move would discard. The hint is empty if the next run would not start at the committed
 /// offset.
 [[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
                                     std::int64_t kept_jobs);
 /// Adds a hint on how to skip the failed record in produce or replay with --resume, unless `hints`
-/// has one. No command moves a resume file, so the hint is to delete the record, or to run once
-/// with a program that succeeds only for it. If this was such a run and has stopped at the next
-/// record, `hints` is replaced by the advice to go back to the real program.
+/// has one. No spool command moves a resume file's position. So the hint is to delete the record,
+/// or to run once with a stand-in program that succeeds only for that record.
+///
+/// The stand-in fails at the next record. For that failure, `hints` is replaced by the advice to go
+/// back to the real program.
 void add_resumed_skip_hint(const RunnerOptions& rules, const InputPlace& record, Hints& hints);
 
-/// Returns the error with which a failed program stops spool. Its code is Errc::kCancelled, but its
-/// cause has it reported even after a signal.
+/// Returns the error with which a failed program stops spool. Its code is Errc::kCancelled.
+/// Cause::kProgramFailed ensures that the error is reported even after a signal.
 [[nodiscard]] inline Error program_failure(std::string what, Hints hints = {}) {
   return {Errc::kCancelled, 0, std::move(what), Cause::kProgramFailed, {}, std::move(hints)};
 }

@@ -1,8 +1,8 @@
 #pragma once
 /// Stores the results of `spool consume --to TOPIC` exactly once. One Kafka transaction has the
-/// results, the dead letters, the updates of --state and the group's offsets. It is the
-/// ProgramOutput of consume: RunnerSink owns it, and it commits through the Subscription and the
-/// Committer.
+/// results, the dead letters, the updates of --state and the group's offsets. This is the
+/// ProgramOutput of consume, and RunnerSink owns it. It commits through the Subscription (the group
+/// membership) and the Committer (which commits offsets in the background).
 
 #include <map>
 #include <memory>
@@ -16,23 +16,26 @@
 
 namespace spool {
 
-/// Call resolve_commit() first, and close() last. Without --to and --dead-letter it opens no
-/// producer, and only hands released offsets to the Committer. One thread uses it.
+/// Call resolve_commit() first, and close() last. In between, add() results, and then either
+/// commit() and release(), or discard(). With neither --to nor --dead-letter there is no producer,
+/// and only release() has work to do. One thread uses the class.
 ///
-/// When a transaction is abandoned, its partitions are assigned again and restart at the group's
-/// committed offsets, as after a crash. So no result is stored twice, even if the outcome is
-/// unknown.
+/// To abandon a transaction is to drop its results, and to read its partitions again from the
+/// group's committed offsets, as after a crash. So no result is stored twice, even if it is unknown
+/// whether the commit took effect.
 class GroupTransaction final : public ProgramOutput {
  public:
   GroupTransaction(SinkContext& context, Backend& backend);
 
   State state() const override { return state_; }
   /// Opens a producer if there is none or it is broken, and creates missing topics to suit the
-  /// input. For a static member, that aborts the open transaction of a killed run. Then it finds
-  /// out whether a commit in doubt has taken effect.
+  /// input. For a static group member, opening also aborts the transaction that a killed run has
+  /// left open. Returns true if the last commit was in doubt and turns out to have taken effect.
   Result<bool> resolve_commit() override;
-  /// Also picks up the topic's added partitions and changed configs.
+  /// Returns the target for the results of an input partition, which is the last --to topic. It
+  /// first picks up added partitions and changed configs.
   ResultRoute route(int id) override;
+  /// Returns the target for a result that names one of the other --to topics, or else nullopt.
   std::optional<ResultRoute> route_to(std::string_view topic, int id) override;
   TopicProducer* dead_letters() override { return dead_letters_; }
   ProgramState* program_state() override { return program_state_ ? &*program_state_ : nullptr; }
@@ -50,22 +53,30 @@ class GroupTransaction final : public ProgramOutput {
   }
   void discard() override;
 
-  /// Returns Commit::kLater while the group rebalances, and Commit::kAbandoned if a partition was
-  /// lost or an outage is to be waited out. With --dry-run it only flushes the printed records.
+  /// Commits the results with `positions` as the group's offsets. Returns Commit::kLater while the
+  /// group rebalances. Returns Commit::kAbandoned if a partition was lost, or if an outage is to be
+  /// waited out. With --dry-run it only flushes the printed records.
   Result<Commit> commit(const InputPositions& positions) override;
-  /// Works only on a cluster, and without --state and --dead-letter.
+  /// Starts sending the results in the background, so that the next transaction can fill meanwhile.
+  /// Returns false if it cannot: that needs a cluster, and neither --state nor --dead-letter.
   bool send_ahead() override;
   bool is_sending() const override { return overlapping_->is_sending(); }
+  /// Returns whether the caller should retry after `error`, as in an outage that is waited out.
   bool outlasts(const Error& error) override;
-  /// Returns false once the command has read as many records as it was asked to.
+  /// Abandons the transaction after a failed commit(). Returns false, and does nothing, once the
+  /// command has read as many records as it was asked to.
   bool abandon(const InputPositions& positions) override;
+  /// Marks the records below `positions` as done, so that the Committer may commit their offsets.
   void release(const InputPositions& positions) override;
   Result<void> commit_released() override { return committer_.commit_now(); }
   bool has_uncommitted_release(int id) override {
     return !committer_.up_to_date(id, Extent::kTaken);
   }
+  /// Returns the offset below which the partition's records are done.
   Offset position(int id) override;
+  /// Commits an offset with `text` as its metadata. Returns false while the group rebalances.
   Result<bool> commit_with_metadata(int id, Offset position, const std::string& text) override;
+  /// Returns the metadata of the partition's committed offset, or nullopt during an outage.
   Result<std::optional<std::string>> committed_metadata(int id) override;
 
   /// Closes the producer. It ignores errors, because all results are committed by then.

@@ -2,10 +2,11 @@
 /// Holds the results of the user's program between two commits of `spool produce` or `spool
 /// replay`: in memory up to 1 MiB, and beyond that in a file. CheckpointedOutput owns it.
 ///
-/// A directory cannot store records and a checkpoint atomically, and the program may answer
-/// differently the next time. So with --resume the file has a name, and seal() is the commit point:
-/// a run that finds sealed results stores those, instead of asking the program again. The same goes
-/// for results that a cluster gets in several transactions. spool-formats(5) describes the file.
+/// A log directory cannot store records and a checkpoint atomically, and the program may answer
+/// differently the next time. So with --resume the file survives a crash, and seal() is the commit
+/// point. A run that finds sealed results stores those, instead of asking the program again.
+/// Results that a cluster gets in several transactions are sealed too. spool-formats(5) describes
+/// the file.
 
 #include <functional>
 #include <memory>
@@ -22,9 +23,9 @@ namespace spool {
 /// load() in place of add() and seal(). One thread uses it.
 class HeldResults {
  public:
-  /// `before_write` is called before each write to the file. It must wait until the results that
-  /// were sealed earlier are no longer needed. Without a `path`, the file is a nameless one in
-  /// `scratch_dir`.
+  /// `path` is the file for the results. If it is empty, they go to a temporary file in
+  /// `scratch_dir`, and cannot be sealed. `before_write` is called before each write to the file.
+  /// It must wait until the results that were sealed earlier are no longer needed.
   HeldResults(Fs& fs, std::string path, std::string scratch_dir,
               std::function<Result<void>()> before_write)
       : fs_(fs),
@@ -35,8 +36,8 @@ class HeldResults {
   /// Set this if the results will certainly be sealed, so that the kernel starts writing them
   /// early.
   bool writes_back = false;
-  /// If set, the job's mirror gets the sealed results. It may hard-link their file, so later
-  /// results go to a new file.
+  /// If set, the job's mirror gets a copy of the sealed results. The copy may be a hard link, so
+  /// later results go to a new file.
   JobMirror* mirror = nullptr;
 
   /// Appends a result as an entry of queued_record.h. It fails if the file cannot be written.
@@ -65,7 +66,8 @@ class HeldResults {
   [[nodiscard]] HeldResults sibling(std::string path) const {
     return {fs_, std::move(path), scratch_dir_, before_write_};
   }
-  /// Renames the sealed file of a sibling over this one, which is atomic, and loads it.
+  /// Replaces these results by those of `sealed`, a sibling(). It renames that file over this one,
+  /// which is atomic, and loads it.
   [[nodiscard]] Result<void> replace_by(const HeldResults& sealed);
   [[nodiscard]] const std::string& path() const { return path_; }
 

@@ -25,11 +25,11 @@ namespace spool {
 struct InputFile {
   std::string name;        ///< It is empty for standard input.
   std::string dialect;     ///< This is the saved CSV dialect of the output of --pipe, if any.
-  std::string log = name;  ///< This is the same for a file and its rotations.
-  /// It returns the file's current path, unless it is empty.
+  std::string log = name;  ///< A name that a file shares with its rotations.
+  /// If set, this returns the file's current path, which a rotation may have changed.
   std::function<std::string()> locate = {};
-  std::optional<TimestampMs> modified = {};  ///< It supplies the year for times that lack one.
-  /// It tracks which fields the file's records have.
+  std::optional<TimestampMs> modified = {};  ///< The mtime, for times that lack a year.
+  /// What --where and --jq have found in the file's records so far.
   std::shared_ptr<FieldEvidence> evidence = {};
 };
 
@@ -43,9 +43,9 @@ struct InputSource {
 /// A checkpoint has the checksum of the last processed record, by which a rerun notices a changed
 /// file. A line longer than this may reach --pipe in pieces, so it gets no checksum.
 inline constexpr std::size_t kWitnessedLineMax = std::size_t{1} << 20;
-/// This checksum matches any record. It stands for such a long line, and for a file's record that
-/// is dead-lettered without reaching the program. If the reason was a broker's refusal, the next
-/// run does not know that, and adds the record in another form.
+/// A checksum that matches any record. It is saved for a line longer than kWitnessedLineMax. It is
+/// also saved for a file's record that is dead-lettered without reaching the program: a rerun does
+/// not know of a broker's refusal, so it may queue that record in another form.
 inline constexpr std::uint64_t kAnyRecord = 0;
 /// Returns the checksum of the last line of a block, or kAnyRecord if that line is too long.
 [[nodiscard]] std::uint64_t last_line_checksum(std::string_view text, char delimiter);
@@ -105,19 +105,21 @@ class InputQueue final : public ProgramInput {
   /// Copies a record into the queue. With `rejected`, it is later given to Runner::reject().
   void add(const InputRecord& record, const InputSource& source, const Failure* rejected);
   void add(const InputLines& lines, const InputSource& source);
-  /// Gives a record or a block to the runner without keeping it. The runner must accept it, never
-  /// rewind, and commit all its records at once, as that of --pipe without --batch does.
+  /// Gives a record or a block to the runner without keeping it. This suits only the runner of
+  /// --pipe without --batch, which never rewinds and commits all its records at once. The runner
+  /// must have room for the record.
   void send_directly(Runner& runner, const InputRecord& record, const InputSource& source);
   void send_directly(Runner& runner, const InputLines& lines, const InputSource& source);
-  /// Gives the runner as many queued records as it accepts. Returns false if the runner has refused
-  /// one and accepts no more. `expects_more` says that further records are about to be added, so a
-  /// partition that has delivered everything does not yet count as caught up, and a batch may wait.
+  /// Gives the runner as many queued records as it accepts. Returns false if the runner has failed
+  /// and wants no more. `expects_more` says that further records are about to be added. A partition
+  /// that runs empty then does not count as caught up, so the runner may wait to fill a batch.
   [[nodiscard]] bool deliver(Runner& runner, bool expects_more);
   /// Returns whether deliver() would hand over a record now.
   [[nodiscard]] bool can_deliver(const Runner& runner) const;
 
   using EachLast = std::function<void(const RecordOrigin&, std::uint64_t checksum)>;
-  /// Calls `each` with the last record below `next` of each span that is still queued.
+  /// Reports how far a commit up to `next` gets in each source. For each queued Span, it calls
+  /// `each` with the span's last record below `next`.
   void each_last(int id, Offset next, const EachLast& each) const;
   /// Marks the records below `next` as committed, and frees them. They must have been delivered.
   void drop(int id, Offset next);
@@ -133,9 +135,9 @@ class InputQueue final : public ProgramInput {
   // These let produce go on with its other files after the program has failed on one.
   /// Returns the file of the first uncommitted record, or null if there is none.
   [[nodiscard]] std::shared_ptr<InputFile> first_uncommitted_file() const;
-  /// Returns false unless the runner had uncommitted records of several files. Otherwise it
-  /// rewinds, and will deliver each of those files only once the one before it is committed, so
-  /// that the next failure belongs to a single file.
+  /// Rewinds so that the next failure belongs to a single file: each file that the runner had is
+  /// delivered again only once the previous file is committed. Returns false, and does nothing, if
+  /// the runner's uncommitted records do not come from several files.
   [[nodiscard]] bool separate_files();
   /// Drops the uncommitted records of the files with this InputFile::log, and blocks their further
   /// records. The other records are rewound, and get new offsets after the old end.

@@ -16,10 +16,12 @@
 
 namespace spool {
 
-/// A job is filled first, and then run. The command runs on the current range, which is at first
-/// the whole job. With --dead-letter, a range that fails is halved until a bad record is alone; a
-/// job of four whose third record is bad runs as 1-4, 1-2, 3-4, 3 and 4. Ranges complete in offset
-/// order, so each can be committed. The class is not thread-safe.
+/// Call add() until the job is full() or must start. Then run the command on the current range of
+/// records, and call advance() when the range is complete or on_failure() when it has failed.
+///
+/// The current range is at first the whole job. With --dead-letter, a range that fails is halved
+/// until a bad record is alone: a job of four whose third record is bad runs as 1-4, 1-2, 3-4, 3
+/// and 4. Ranges complete in offset order, so each can be committed. The class is not thread-safe.
 class ExecJob {
   /// Describes one record.
   struct Entry {
@@ -39,10 +41,10 @@ class ExecJob {
   [[nodiscard]] std::string name() const;
 
   /// Appends a record, which is allowed only before the first run. With `traces_key`, the job
-  /// remembers which partition the key came from; see ResultBuilder::needs_keys().
+  /// remembers which partition the key came from, to help choose the partitions of the results.
   void add(const InputRecord& record, bool traces_key);
-  /// Appends a block of at most lines_wanted() records. It keeps no originals, so it must not be
-  /// used with --dead-letter or --keep-metadata.
+  /// Appends a block of at most lines_wanted() records. It must not be used with --dead-letter or
+  /// --keep-metadata, which need originals: copies of the records as they were read.
   void add_lines(const InputLines& lines, char delimiter);
   /// Returns how many more records fit into --batch, or 0 if a block might exceed the memory limit.
   [[nodiscard]] std::int64_t lines_wanted() const;
@@ -85,8 +87,12 @@ class ExecJob {
   /// exactly at a record's boundary.
   [[nodiscard]] std::pair<std::int64_t, bool> records_within(std::size_t bytes) const;
 
-  /// kRetry runs the same range again. After kRunFirstHalf, the range is already halved, and has
-  /// fresh attempts. kDeadLetter is only for a single record. kStop ends the spool command.
+  /// Says what follows a failed run:
+  /// - kRetry: run the same range again.
+  /// - kRunFirstHalf: run the current range, which on_failure() has halved and given fresh
+  ///   attempts.
+  /// - kDeadLetter: dead-letter the range, which is a single record.
+  /// - kStop: end the spool command.
   enum class Action : std::uint8_t { kRetry, kRunFirstHalf, kDeadLetter, kStop };
   /// Counts a failed run of the current range, and decides what follows. --retries applies to the
   /// whole job and to single records, but not to the halves in between.
@@ -94,7 +100,7 @@ class ExecJob {
   /// Completes the current range, and makes the next one current, with fresh attempts.
   void advance();
 
-  /// Holds the memory of a completed job. If it were freed, the next job would fault it in again.
+  /// Passes a completed job's memory on to the next job, which saves page faults.
   struct Buffers {
     std::string input;
     std::vector<Entry> entries;

@@ -15,8 +15,8 @@
 
 namespace spool {
 
-/// All methods are for the runner's thread. The record counters' thread prints the list, which
-/// works without --joblog too. Times are on the steady clock.
+/// All methods are for the runner's thread. On SIGUSR1, the thread of RecordCounters prints the
+/// list of running jobs, with or without --joblog. Times are on the steady clock.
 class JobLog {
  public:
   /// Registers for SIGUSR1 with the record counters, which must outlive this.
@@ -31,8 +31,8 @@ class JobLog {
   /// Returns whether a file is open.
   [[nodiscard]] bool logs() const { return fd_ >= 0; }
 
-  /// Adds the job with that number to the list, or updates it there. `at` describes its first
-  /// record, and `since_ms` is when the attempt began.
+  /// Adds the job with that number to the list of running jobs, or updates its entry. `at`
+  /// describes the job's first record, and `since_ms` is when the attempt began.
   void running(std::int64_t job, const JobVariables& at, std::int64_t records,
                std::int64_t since_ms);
   /// Removes the job from the list.
@@ -40,8 +40,8 @@ class JobLog {
   /// Buffers the line for an attempt that has just ended with that exit status. It does nothing
   /// unless logs().
   void add(const JobVariables& at, std::int64_t records, int status, std::int64_t since_ms);
-  /// Writes the buffered lines. They are dropped even if that fails, and the destructor writes
-  /// none.
+  /// Writes the buffered lines, and drops them even if the write fails. The destructor does not
+  /// flush.
   [[nodiscard]] Result<void> flush();
 
  private:

@@ -24,9 +24,10 @@ enum class Outcome : std::uint8_t {
   kBrokenWorker,  ///< Its status is 126 or 127. spool stops, since no record would fare better.
 };
 
-/// Classifies an exit. An interrupted command is kInterrupted even with status 0. So is any failure
-/// while spool is `stopping`, after a signal or because its standard output is closed. Otherwise
-/// --retry-on comes first, then --reject-on, and then the meaning of 126 and 127.
+/// Classifies an exit. `stopping` says that spool has got a signal, or that its standard output is
+/// closed. An interrupted command is kInterrupted even with status 0, and so is any failure while
+/// `stopping`. For other failures, --retry-on takes priority over --reject-on, and both take
+/// priority over the meaning of 126 and 127.
 [[nodiscard]] Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping);
 
 /// Returns the pauses before retries, which start at --retry-delay and double up to 32 times that.
@@ -41,9 +42,11 @@ struct Attempts {
   std::string last_failure = {};  ///< It says where and why, for that warning.
 
   enum class Action : std::uint8_t { kRetry, kDeadLetter, kStop };
-  /// Counts an outcome other than kDone, and decides what follows. kTryLater is retried without
-  /// limit, and kBadRecord up to --retries times. After that, and for kRejected, the answer is
-  /// kDeadLetter with --dead-letter and kStop without. The other outcomes always stop.
+  /// Counts an outcome other than kDone, and decides what follows:
+  /// - kTryLater is retried without limit.
+  /// - kBadRecord is retried up to --retries times, and then treated like kRejected.
+  /// - kRejected gives kDeadLetter with --dead-letter, and kStop without.
+  /// - Any other outcome gives kStop.
   [[nodiscard]] Action count(Outcome outcome, const GroupOptions& options);
   /// Returns the pause before the retry, once count() has counted that outcome. For kTryLater, up
   /// to half of it is taken off at random.
@@ -51,8 +54,8 @@ struct Attempts {
 };
 
 /// Announces retries, and warns once of a record that has been retried for 30 seconds (kStalledMs).
-/// An outage hits all parallel jobs, so the records that get that far in the next 30 seconds cause
-/// no further warning. It is not thread-safe, and its times are on the steady clock.
+/// It gives at most one warning in 30 seconds, because an outage hits all parallel jobs. It is not
+/// thread-safe, and its times are on the steady clock.
 class RetryWatch {
  public:
   explicit RetryWatch(Reporter reporter) : reporter_(std::move(reporter)) {}
@@ -76,8 +79,8 @@ struct Failure {
   CommandEnd end = {};
   std::int64_t attempts = 0;  ///< It is 0 if no command has seen the record.
   bool truncated = false;     ///< Only the start of the record was kept.
-  /// The record counts towards -c and --max-failures. It does not if --where could not test it,
-  /// which says nothing about the program.
+  /// The record counts towards -c and --max-failures. This is false if --where could not test the
+  /// record, because such a failure says nothing about the program.
   bool counts = true;
 
   /// Returns the failure of a topic's record that never reaches the program.
@@ -99,11 +102,11 @@ struct Failure {
   return error.code == Errc::kInvalid || error.code == Errc::kTooLarge;
 }
 
-/// Adds hints to an error of --pipe that a smaller transaction might have avoided, and returns any
-/// other error unchanged. `condition` is inserted after "--batch N" in the hint.
+/// Adds hints, such as to use --batch N, if a smaller transaction might have avoided this error of
+/// --pipe. Returns any other error unchanged. `condition` is text to insert after "--batch N".
 [[nodiscard]] Error with_batch_advice(Error error, std::string_view condition = {});
 
-/// A partition's begun work may still start commands for this long after a rebalance revokes it.
+/// After a rebalance revokes a partition, its jobs in progress may start commands for this long.
 inline constexpr std::int64_t kRevokedJobMs = 10'000;
 
 }  // namespace spool

@@ -3,9 +3,9 @@
 /// is a record or a batch for which the user's command is run. With -j, jobs run in parallel, but a
 /// job waits for earlier ones that share a key with it, and all are committed in offset order.
 ///
-/// This file only keeps the books, and its calls do not slow down as finished or blocked jobs pile
-/// up. ExecRunner runs the commands, and sets most of the public fields, all on one thread. Times
-/// are on the steady clock.
+/// This file only tracks the jobs' state, and its calls do not slow down as finished or blocked
+/// jobs pile up. ExecRunner runs the commands, and sets most of the public fields, all on one
+/// thread. Times are on the steady clock.
 
 #include <algorithm>
 #include <cstdint>
@@ -21,17 +21,19 @@
 
 namespace spool {
 
-/// Holds a job and its progress. A failed batch may be split; `stage` describes the current range
-/// of its records, as ExecJob explains.
+/// Holds a job and its progress. A failed batch may be split into ranges of records, which run one
+/// after another. `stage` describes the current range.
 struct QueuedJob : ExecJob {
   enum class Stage : std::uint8_t {
     kNew,      ///< It has not run, and may get more records.
     kWaiting,  ///< It runs again at `due_ms`, for a retry or for its next range.
     kRunning,
-    kUnparsed,   ///< It has succeeded, but its output needs the CSV header of an earlier job.
-    kSignalled,  ///< A stop signal ended it. Unless spool gets one too, it is kDone at `due_ms`.
-    kDone,       ///< It has succeeded or has a `failure`, and waits for the earlier jobs.
-    kFailed,     ///< It has failed for good, which ends the spool command.
+    kUnparsed,  ///< It has succeeded, but its output needs the CSV header of an earlier job.
+    /// SIGINT, SIGTERM or SIGHUP ended the command, perhaps because spool is being shut down. If
+    /// spool has got no signal by `due_ms`, the job becomes kDone and is dead-lettered.
+    kSignalled,
+    kDone,    ///< It has succeeded or has a `failure`, and waits for the earlier jobs.
+    kFailed,  ///< It has failed for good, which ends the spool command.
   };
   QueuedJob(const GroupOptions& options, TopicPartition partition, std::int64_t number)
       : ExecJob(options, std::move(partition)), serial(number) {}
@@ -52,18 +54,19 @@ struct QueuedJob : ExecJob {
   std::int64_t due_ms = steady_ms();
   std::unique_ptr<Process> command;  ///< This is the process of the latest run, with its output.
   std::size_t bytes_written = 0;     ///< The command has been given so much of text().
-  /// This was count() at the last lookup in the FinishedJobCache.
+  /// The job's number of records when it was last looked up among the kept jobs.
   std::int64_t cache_lookup_count = 0;
-  std::string csv_input;         ///< During a run with --csv, it holds the header line and input().
-  bool has_ever_failed = false;  ///< It makes the CircuitBreaker count the job only once.
-  bool fails_alone = false;      ///< The range is a single bad record that has stopped the runner.
+  std::string csv_input;  ///< During a run with --csv, it holds the header line and input().
+  /// Set at the job's first failure, so that the CircuitBreaker counts the job only once.
+  bool has_ever_failed = false;
+  bool fails_alone = false;  ///< The range is a single bad record that has stopped the runner.
   /// The command has failed, but may have stored its records anyway. --offsets-from must be asked
   /// before the job is retried or dead-lettered.
   bool outcome_unknown = false;
   /// If set, the current range is to be dead-lettered for this reason.
   std::optional<Failure> failure;
-  /// The batch of --pipe failed and was halved, but none of its records has been dead-lettered
-  /// since.
+  /// The batch of --pipe failed and was halved, but no record has been dead-lettered since. If all
+  /// parts succeed, the runner warns that the failure has vanished.
   bool failure_unexplained = false;
 
   // Only PartitionJobs changes these.
@@ -85,13 +88,13 @@ class PartitionJobs {
   std::size_t bytes = 0;     ///< This is the estimated memory of `jobs`, which limits read-ahead.
   std::int64_t finished_records = 0;  ///< The finished jobs in `jobs` have so many records.
   std::int64_t last_started = 0;      ///< This is the highest serial that has been started.
-  /// No job starts from this serial on. It is that of the first job that has failed for good, or 0
-  /// to stop all jobs.
+  /// Jobs with this serial or a higher one do not start. It is the serial of the first job that has
+  /// failed for good, or 0 to stop all jobs.
   std::int64_t stop_serial = INT64_MAX;
   /// --max-failures will stop at the job with this serial, so no later job starts.
   std::int64_t streak_end = INT64_MAX;
-  std::optional<std::int64_t> revoked_ms;  ///< A rebalance began to take the partition away then.
-  std::int64_t front_ms = steady_ms();     ///< The first job has been the first since then.
+  std::optional<std::int64_t> revoked_ms;  ///< When a rebalance began to revoke the partition.
+  std::int64_t front_ms = steady_ms();     ///< When the job at the front of `jobs` got there.
   bool reported_slow_front = false;  ///< The user has heard that the first job holds up the commit.
 
   /// Appends an empty job. Serials must ascend.
@@ -129,10 +132,10 @@ class PartitionJobs {
     for (QueuedJob* follower : std::exchange(job.blocked_jobs, {}))
       if (--follower->blocking_keys == 0) unblocked.emplace(follower->serial, follower);
   }
-  /// Is called once the job has a `failure`. Sets `streak_end` if that makes `limit` failed jobs in
-  /// a row. The row is in input order, because scattered bad records often fail sooner than the
-  /// good ones between them succeed. A failure without Failure::counts neither adds to the row nor
-  /// ends it.
+  /// Checks --max-failures; call it once the job has a `failure`. Sets `streak_end` if `limit`
+  /// consecutive jobs have now failed. Jobs are consecutive by input order, not by time, because
+  /// scattered bad records often fail before the good ones between them succeed. A failure whose
+  /// Failure::counts is false neither adds to the streak nor ends it.
   void on_dead_letter(const QueuedJob& job, std::int64_t limit) {
     const auto has_failed = [](const QueuedJob& j) { return j.failure && j.is_last(); };
     const auto at = std::ranges::lower_bound(jobs, job.serial, {}, &QueuedJob::serial);

@@ -17,12 +17,12 @@ namespace spool {
 /// command.
 class PipeFeed {
  public:
-  /// With `retry_dir`, the text is retained; each 256 KiB of it moves to a nameless file in that
-  /// folder. All text must then be added before the first write_to().
+  /// With `retry_dir`, the text is retained for a retry, and must all be added before the first
+  /// write_to(). Retained text moves to an unnamed file in that folder, 256 KiB at a time.
   explicit PipeFeed(std::optional<std::string> retry_dir) : retry_dir_(std::move(retry_dir)) {}
 
-  /// Appends text. A block of 32 KiB or more goes straight to `command`, unless that is null, as
-  /// far as its pipe has room. Fails if the file cannot be made or written.
+  /// Appends text. If `command` is not null, 32 KiB or more of text goes straight to its pipe, as
+  /// far as there is room. Fails if the file in `retry_dir` cannot be created or written.
   [[nodiscard]] Result<void> add(std::string_view text, Process* command);
   /// Returns whether more text should be added, which is so while less than 64 KiB is waiting.
   /// There is always room for text that is retained.

@@ -3,11 +3,13 @@
 /// example by the out-of-memory killer. Without this, a restarted spool would die at the same
 /// record for ever. ExecRunner and StreamRunner consult the detector before they start commands.
 ///
-/// The evidence is kept as `spool.crashes=N` in the metadata of the partition's committed offset,
-/// which any ordinary commit clears. Before the first run in a partition, spool commits -1 there. A
-/// process that finds -1 knows of one kill, which says nothing about the records, so it only
-/// commits 0. A process that finds 0 or more treats the partition as a suspect. It then makes one
-/// small run at a time, and before each commits how often the run's record has been started alone.
+/// A crash count is kept as `spool.crashes=N` in the metadata of the partition's committed offset.
+/// Any ordinary commit clears it. What spool does with a new partition depends on that count:
+/// - No count: it commits -1 before the first run.
+/// - -1: spool was killed once, which says nothing about the records. It commits 0.
+/// - 0 or more: the partition is a suspect, so spool makes one small run at a time. Before it runs
+///   a record alone, it commits how often that record has been started alone.
+///
 /// A record that has been started alone kCrashesMax times is dead-lettered without another run.
 
 #include <cstdint>
@@ -34,8 +36,8 @@ class PoisonPillDetector {
   /// Returns whether a suspect partition has work left. The runner must then make one run at a
   /// time, and commit all earlier results before each.
   [[nodiscard]] bool cautious() const;
-  /// Returns whether the partition is a suspect. It stops being one once spool has survived as many
-  /// records as --batch times -j, and 3 seconds have passed.
+  /// Returns whether the partition is a suspect. The suspicion ends once (--batch times -j) of its
+  /// records have run without killing spool, and 3 seconds have passed.
   [[nodiscard]] bool suspects(int id) const;
   /// Returns the most records that a run of a suspect partition may have. The limit starts at 1,
   /// and grows to twice the largest run that spool has survived.
@@ -43,16 +45,17 @@ class PoisonPillDetector {
 
   /// After kNotNow, the count could not be committed, and begin() must be called again later.
   enum class Verdict : std::uint8_t { kRun, kNotNow, kDeadLetter };
-  /// Decides whether a run of so many records, from `first` on, may start. For a suspect partition,
-  /// it commits the count first. `held` says that an earlier record's dead letter is not stored
-  /// yet; no offset may be committed past that, so the run starts uncounted.
+  /// Decides whether a run of `records` records, from `first` on, may start. For a suspect
+  /// partition, it commits the crash count first. `held` says that an earlier record's dead letter
+  /// is not stored yet. No offset may be committed past that record, so the run then starts without
+  /// a commit.
   [[nodiscard]] Result<Verdict> begin(int id, Offset first, std::int64_t records, bool held);
-  /// Is called when a run has ended, with any status, and spool is still alive.
+  /// Notes that a run has ended, with any status, and that spool is still alive.
   void survived(int id, std::int64_t records);
   /// Returns the reason for the dead letter after Verdict::kDeadLetter.
   [[nodiscard]] static Failure crash();
-  /// Forgets a partition that goes to another member. Unless it has made progress, the metadata
-  /// that enter() found is committed again.
+  /// Forgets a partition that goes to another member. If its offset has not advanced, restores the
+  /// crash count that enter() found.
   void leave(int id);
   /// Clears the count of the partitions that made no progress, when spool exits by itself. Errors
   /// are ignored.

@@ -25,7 +25,7 @@ struct JobVariables {
   std::optional<std::string_view> key = {};
   Offset last_offset = {};
   std::string_view state = {};  ///< With --state, this is the path in SPOOL_STATE.
-  /// So many earlier runs ended with a status of --retry-on, and were no attempts.
+  /// The number of earlier runs that ended with a status of --retry-on. `attempt` leaves them out.
   std::int64_t waits = 0;
   /// This is SPOOL_CURSOR, for --cursor-from. Such a command inherits spool's standard input.
   std::optional<std::string_view> cursor = {};
@@ -40,13 +40,14 @@ struct CommandEnd {
   bool timed_out = false;
   bool interrupted = false;  ///< A signal for spool reached the command too, or made spool stop it.
   std::string errors = {};   ///< With --dead-letter, it holds the last 2 KiB of standard error.
-  // These describe a command that is a shell pipeline; see ShellPipeline.
+  // These describe a shell pipeline such as `a | b`, whose stages are `a` and `b`.
   std::string stage = {};  ///< It names the stage that `status` is from, if that is known.
   Hints hints = {};        ///< They belong to the error or warning about this run.
   /// It describes a failed stage whose status the shell did not pass on, if that is worth a
   /// warning.
   std::string ignored_failure = {};
-  bool has_failed_stage = false;  ///< There was such a stage, even if it is not worth a warning.
+  /// The shell has hidden a stage's failure, even if that is not worth a warning.
+  bool has_failed_stage = false;
 };
 
 /// The caller may first call set_input_file() or write_ahead(). It then calls start(), and repeats
@@ -64,14 +65,15 @@ class Process {
     std::size_t bytes = 0;
     std::optional<char> end;  ///< This byte ends a line. Without one, all output is one line.
   };
-  /// Soon after captured output has a longer line, capture_status() fails with Errc::kTooLarge.
+  /// Limits the lines of captured output. Soon after a longer line, capture_status() fails with
+  /// Errc::kTooLarge.
   std::optional<LineLimit> line_limit;
 
   /// Makes `input` the command's whole standard input, as a file in memory. If spool is killed, the
   /// command still sees all of it, which a pipe cannot promise.
   [[nodiscard]] virtual Result<void> set_input_file(std::string_view input) = 0;
-  /// Writes the start of the command's whole input before it runs, and returns how much the pipe
-  /// took. If that is all, the input is closed.
+  /// Writes to the command's input pipe before start(), and returns how many bytes the pipe took.
+  /// `input` must be the whole input: if all of it fits, the input is closed.
   [[nodiscard]] virtual Result<std::size_t> write_ahead(std::string_view /*input*/) { return 0; }
   [[nodiscard]] virtual Result<void> start(Output output, const JobVariables& variables) = 0;
   /// Returns how much of `input` the pipe took, which may be nothing.

@@ -37,7 +37,7 @@ class ProgramDriver final : public Downstream {
     /// The offset of its next record. If it is unset, that is the number of records processed so
     /// far.
     std::optional<Offset> start;
-    ResultRoute route;  ///< Its results go there.
+    ResultRoute route;  ///< The target topic for the partition's results.
   };
   struct Job {
     RunnerOptions rules;
@@ -53,18 +53,18 @@ class ProgramDriver final : public Downstream {
   /// and before the first checkpoint. It does nothing for a job without partitions.
   [[nodiscard]] Result<void> start(Job job);
 
-  /// If set, it is called with the file on which the program has failed. If it returns true, the
+  /// If set, this is called with the file on which the program has failed. If it returns true, the
   /// rest of that file and of its rotations is dropped, and a new runner goes on with the other
-  /// files. A job with a resume file must not allow that.
+  /// files. For a job with a resume file it must not return true.
   std::function<bool(const InputFile&, const Error&)> on_failed_file;
 
   // The next three functions wait while too much input is queued, and skip the records that an
   // earlier run has processed.
-  /// Adds a record. With `rejected`, the record is dead-lettered for that reason in its turn, and
-  /// the program does not get it. Returns false if the driver has stopped.
+  /// Adds a record. If `rejected` is set, the program does not get the record, which is
+  /// dead-lettered for that reason, in input order. Returns false if the driver has stopped.
   [[nodiscard]] bool add(const InputRecord& record, const InputSource& source,
                          const Failure* rejected = nullptr);
-  /// Adds a block of whole lines from the front of `text` to partition 0, and returns its extent.
+  /// Adds a block of whole lines from the front of `text` to partition 0, and returns its size.
   /// The block ends before a line longer than `line_max`, and may be empty. Returns nullopt if the
   /// driver has stopped.
   [[nodiscard]] std::optional<LineSpan> add_lines(std::string_view text, std::size_t line_max,
@@ -72,20 +72,20 @@ class ProgramDriver final : public Downstream {
   /// Adds text without a line end, for --pipe. `goes_on` says that the next call continues the
   /// line, which is allowed only without --batch. Returns false if the driver has stopped.
   [[nodiscard]] bool add_unended(std::string_view text, bool goes_on, const InputSource& source);
-  /// Ends the input of the current run of --pipe. With `waits`, and always without --batch, it
-  /// waits until the run's results are committed.
+  /// Ends the input of the current run of --pipe. If `waits` is true or there is no --batch, it
+  /// also waits until the run's results are committed.
   void end_run(bool waits);
-  /// Stops the program with the error `why`, because its input has failed. `on_failed_file`
-  /// applies.
+  /// Stops the program with the error `why`, because its input has failed. As after any failure of
+  /// the program, `on_failed_file` may let the other files go on.
   void abandon(const Error& why);
   /// Waits until all added records are committed. Returns Errc::kCancelled after a signal.
   [[nodiscard]] Result<void> drain();
-  /// Gives the results to `records` while that is active. Call it before the records of an atomic
-  /// file.
+  /// Holds back the results of an atomic file in `records`, while that is active, so that
+  /// roll_back() can drop them. Call it before adding the file's records.
   void defer_to(DeferredRecords& records) { output_.defer_to(records); }
-  /// Drops the records and the progress of that file, whose InputFile::log is `log`, and starts a
-  /// new runner. Returns false if the target already has some of its results, or the job cannot go
-  /// on.
+  /// Drops the records and the progress of the atomic file whose InputFile::log is `log`, and
+  /// starts a new runner. Returns false if the target already has some of the file's results, or if
+  /// the job cannot go on.
   [[nodiscard]] bool roll_back(const DeferredRecords& records, const std::string& log);
   /// Removes the records of an aborted transaction from the record counters. Call it after
   /// discard().
@@ -95,13 +95,15 @@ class ProgramDriver final : public Downstream {
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 
   [[nodiscard]] InputQueue& input() { return queue_; }
-  /// Describes the latest input to the runner's CommitPolicy.
+  /// Describes the latest input to the runner's CommitPolicy, which decides when to commit.
   void on_input(CommitPolicy::Input input) { context_.latest_input = input; }
-  /// Returns the last record of `source` whose results are stored, if no checkpoint has passed it.
+  /// Returns the offset of the last record of `source` whose results are stored. Returns nullopt if
+  /// there is none, or if a checkpoint already covers that record.
   [[nodiscard]] std::optional<Offset> processed(std::int32_t source) const {
     return output_.processed(source);
   }
-  /// Appends a note to ResumeFile::input(). It is saved before any further results are stored.
+  /// Adds a note to the resume file's checkpoint, and saves it before any further results are
+  /// stored.
   void add_note(const std::string& text) { output_.add_note(text); }
   /// Returns whether the program has failed while the target has not.
   [[nodiscard]] bool program_failed() const { return !program_status_ && output_.status(); }
@@ -110,15 +112,17 @@ class ProgramDriver final : public Downstream {
   /// Makes the last checkpoint say that the next run needs a program too. It is for an attempt that
   /// only stores the records before a known failure.
   void leave_unfinished() { output_.unfinished = true; }
-  /// Returns how many records of files were offered but not committed, with those that add()
-  /// refused.
+  /// Returns how many records were passed in but are not committed. That includes those that add()
+  /// turned away because the driver had stopped.
   [[nodiscard]] std::int64_t unprocessed() const { return queue_.uncommitted() + refused_records_; }
-  /// Returns whether the program has failed with results stored that no checkpoint has passed.
+  /// Returns whether the program has failed, and results are stored for records beyond the last
+  /// checkpoint.
   [[nodiscard]] bool stopped_within_file() const { return program_failed() && output_.is_ahead(); }
 
   ResumeFile* resume_file() const override { return target_.resume_file(); }
-  /// Defers `input` until the records added so far are committed. Save::kNow waits for that, and
-  /// Save::kLast calls finish(). Before start(), it goes straight to the target.
+  /// Keeps the checkpoint `input`, to be saved once the records added so far are committed.
+  /// Save::kNow waits for that, and Save::kLast calls finish(). Before start(), the checkpoint goes
+  /// straight to the target.
   Result<void> checkpoint(const InputProgress& input, Save save) override;
   void prepare_wait(WaitSet& wait) override;
   void poll() override;
@@ -128,9 +132,10 @@ class ProgramDriver final : public Downstream {
   /// Lets the program process the queued records, ends it, saves the last checkpoint, and finishes
   /// the target. A run of --pipe without --batch is complete only if end_run() was called first.
   Result<void> finish() override;
-  /// Returns the input record whose result a broker has refused, if that can be known. It cannot
-  /// with --batch or --pipe.
+  /// Returns the input record whose result a broker has refused. Returns nullopt if there is none
+  /// or it cannot be known, as with --batch or --pipe.
   std::optional<RecordOrigin> refused() override;
+  /// After a failure, returns whether another attempt may get past a refused result.
   bool retries_refusal() override { return output_.retries_refusal(); }
   /// Drops the target's open transaction, and ends the program.
   void discard() override;

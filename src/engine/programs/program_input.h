@@ -25,12 +25,12 @@ struct InputRecord {
   /// The program reads `text` and then `ending`.
   std::string_view text = {};
   std::string_view ending = {};
-  /// A schema has decoded it, if there is one.
+  /// The key as its schema decodes it. Without a schema, this is the stored key.
   std::optional<std::string_view> decoded_key = stored.key;
   /// The partition that the record comes from. In a file, only a JSON record can name one.
   std::optional<PartitionId> partition = at.partition;
-  /// The type of `text` if a schema has decoded it. It is set only if no command runs, as with
-  /// --jq.
+  /// The type of `text` if a schema has decoded it. It is set only for --jq and other work that
+  /// starts no external command.
   std::shared_ptr<const JsonType> type = {};
 };
 
@@ -42,8 +42,9 @@ struct InputLines {
   Offset first;  ///< The other offsets follow this one without a gap.
   std::int64_t count = 0;
   TimestampMs timestamp;
-  /// Each value is followed by a one-byte delimiter, and does not contain it. Only for --pipe may
-  /// the last line lack its delimiter, or be continued by the next block, which then counts it.
+  /// The values, each followed by a one-byte delimiter that no value contains. For --pipe only, the
+  /// last line may lack its delimiter. That line may also continue in the next block, and then
+  /// belongs to that block's `count`.
   std::string_view text;
   std::optional<PartitionId> partition = at.partition;
 };
@@ -54,8 +55,8 @@ struct InputPlace {
   Offset offset = {};
   /// The name of the record's file. It is empty for standard input, and unset for a topic.
   std::optional<std::string> file = {};
-  std::int64_t line = 0;           ///< This is the record's place in the file.
-  std::string_view unit = "line";  ///< `line` counts lines, or else "record"s.
+  std::int64_t line = 0;           ///< The record's number in the file.
+  std::string_view unit = "line";  ///< What `line` counts: "line" or "record".
   /// The current path of `file`, which may have been rotated. Messages prefer it unless it is
   /// empty.
   std::string path = {};
@@ -96,12 +97,13 @@ class ProgramInput {
   /// Returns whether the runner will get no record before its next commit.
   [[nodiscard]] bool is_exhausted() const { return ended() || (needs_commit() && !has_records()); }
 
-  /// Removes from the count of read records those that the runner has accepted but will not
-  /// complete.
+  /// Subtracts `records` from the count of records read. The runner calls it for records that it
+  /// has accepted but will not complete.
   virtual void give_back(std::int64_t records) = 0;
   /// Makes the partition's records come again from `offset`, which must not be committed yet.
   virtual void rewind(int id, Offset offset) = 0;
-  /// While this is set, a rebalance waits, and no partition stops short of its end.
+  /// Makes a rebalance wait while `held` is true, so that a run of --pipe can read each partition
+  /// to its end.
   virtual void hold_partitions(bool /*held*/) {}
   /// Keeps up the membership in a group. A runner calls it while it waits in a loop of its own.
   [[nodiscard]] virtual Result<void> keep_alive() { return {}; }
@@ -110,11 +112,11 @@ class ProgramInput {
 
   /// Returns where a record is. The record must not be committed yet.
   [[nodiscard]] virtual InputPlace place(const TopicPartition& at, Offset offset) const = 0;
-  /// Returns whether `name` is an input topic. A result that names it may just repeat that field of
-  /// its input, which is worth no warning.
+  /// Returns whether `name` is an input topic. A result that names an input topic gets no warning,
+  /// because the program may just have copied the field "topic" from its input.
   [[nodiscard]] virtual bool has_topic(const std::string& name) const = 0;
-  /// Returns whether to warn of a result that names a topic without a --to. In consume it is true
-  /// only for the first call, among all that share the subscription.
+  /// Returns whether to warn that a result names an unlisted topic, which is one that no --to
+  /// option gives. In consume only the first call for a subscription returns true.
   [[nodiscard]] virtual bool is_first_unlisted() { return true; }
 };
 

@@ -33,10 +33,14 @@ struct ResultLines {
 /// error.
 [[nodiscard]] bool send_lines(TopicProducer& topic, PartitionId partition, ResultLines lines);
 
-/// Call resolve_commit() first, and again whenever state() is not kReady. Each transaction is a
-/// series of add() calls, and then either commit() and release(), or discard(). The RecordOrigin of
-/// an added result has the partition id and the offset of its input. Only the runner's thread uses
-/// it.
+/// Call resolve_commit() first, and again whenever state() is not kReady. A transaction is a series
+/// of add() calls, which ends in one of two ways:
+///
+/// - commit() stores the results, and release() then reports their input as done.
+/// - discard() drops the results.
+///
+/// The RecordOrigin of an added result has the partition id and the offset of its input. Only the
+/// runner's thread uses the output.
 class ProgramOutput {
  public:
   virtual ~ProgramOutput() = default;
@@ -47,15 +51,16 @@ class ProgramOutput {
     kBroken,   ///< The producer must be replaced, as after an outage. No result is held.
   };
   [[nodiscard]] virtual State state() const { return State::kReady; }
-  /// Opens the topics if need be, and leads to State::kReady. Returns true if a commit that was in
-  /// doubt has taken effect.
+  /// Makes the output State::kReady, and opens the topics if need be. Returns true only if the last
+  /// commit was in doubt and turns out to have taken effect.
   [[nodiscard]] virtual Result<bool> resolve_commit() { return false; }
 
   // The topics that the next functions return serve to validate results and to choose partitions.
   // They are valid until the next resolve_commit().
-  /// Returns the target for the results of an input partition.
+  /// Returns the target topic for the results of an input partition, with its partitioning rules.
   [[nodiscard]] virtual ResultRoute route(int id) = 0;
-  /// Returns the target for a result that names `topic`, or nullopt if results may not choose it.
+  /// Does the same for a result that names its `topic`, as it may with several --to options.
+  /// Returns nullopt if the caller is to use route() instead.
   [[nodiscard]] virtual std::optional<ResultRoute> route_to(std::string_view /*topic*/,
                                                             int /*id*/) {
     return std::nullopt;
@@ -82,24 +87,26 @@ class ProgramOutput {
   };
   /// Stores the held results and `positions` atomically. It requires State::kReady.
   [[nodiscard]] virtual Result<Commit> commit(const InputPositions& positions) = 0;
-  /// Starts sending the held results while further ones are added, or returns false if it cannot.
-  /// The next commit() covers only the results sent ahead, and discard() drops only the further
-  /// ones.
+  /// Starts sending the held results in the background, so that those of the next transaction can
+  /// be added meanwhile. Returns false if the output cannot do that. Afterwards, commit() covers
+  /// only the results that were sent ahead, and discard() drops only those added since.
   [[nodiscard]] virtual bool send_ahead() { return false; }
   /// Returns whether commit() would have to wait for the results that were sent ahead.
   [[nodiscard]] virtual bool is_sending() const { return false; }
   /// Says how many input records the next commit() completes, including dead-lettered ones.
   virtual void set_record_count(std::int64_t /*count*/) {}
-  /// Returns whether an error of resolve_commit() or commit() may pass, so that the caller tries
-  /// again later.
+  /// Returns whether the output can wait out this error of resolve_commit() or commit(), such as an
+  /// outage. If so, the caller tries again later.
   [[nodiscard]] virtual bool outlasts(const Error& /*error*/) { return false; }
-  /// Turns a failed commit() into Commit::kAbandoned. Returns false if that is not possible.
+  /// Gives up a failed commit(): drops the results, and has their records read again under new ids.
+  /// Returns false if that is not possible.
   [[nodiscard]] virtual bool abandon(const InputPositions& /*positions*/) { return false; }
   /// Reports that the records below `positions` need nothing more: their results are committed, or
   /// they had none to store. In consume, released positions are then committed in the background.
   virtual void release(const InputPositions& /*positions*/) {}
   /// Commits the released positions now.
   [[nodiscard]] virtual Result<void> commit_released() { return {}; }
+  /// Returns whether the partition has a released position that is not committed yet.
   [[nodiscard]] virtual bool has_uncommitted_release(int /*id*/) { return false; }
   /// Returns the partition's position, as it was last committed or released.
   [[nodiscard]] virtual Offset position(int id) = 0;

@@ -22,10 +22,13 @@
 
 namespace spool {
 
-/// Invariant: after prepare_file() returns true, the file has exactly what a read_committed
-/// consumer finds in this member's partitions of the state topic. No other process writes to those,
-/// so the topic is read again only if the assignment changes, or 4 MiB of updates have piled up.
-/// One thread uses it.
+/// Call open() first, and prepare_file() before each start of the program. In each transaction,
+/// call check_update() and add_update() for every update, then send_updates(), and finally
+/// on_commit() or discard_updates(). One thread uses the class.
+///
+/// After prepare_file() returns true, the file has exactly what a read_committed consumer finds in
+/// this member's partitions of the state topic. No other process writes to those partitions. So the
+/// topic is read again only if the assignment changes, or 4 MiB of updates have piled up.
 class ProgramState {
  public:
   ProgramState(SinkContext& context, Backend& backend) : context_(context), backend_(backend) {}
@@ -37,11 +40,12 @@ class ProgramState {
   /// created as a compacted one with the partitions of `sources`. Returns Errc::kConflict if
   /// retention would delete the state.
   [[nodiscard]] Result<void> open(Producer& producer, std::span<const TopicInfo> sources);
-  /// Checks input partitions in which the group has no offset, before they start. Returns
-  /// Errc::kConflict if the group has committed state for one, since its records would be applied
-  /// twice. Keys that the user has seeded in the topic are allowed.
+  /// Checks input partitions for which the group has no committed offset, before they are read.
+  /// Returns Errc::kConflict if the group has already committed state for such a partition, because
+  /// its records would be applied twice. Keys that the user has put in the topic are allowed.
   [[nodiscard]] Result<void> check_without_offsets(const std::vector<TopicPartition>& partitions);
-  /// Warns that the state is ahead of `input`, a topic that is started before its committed offset.
+  /// Warns that the topic `input` is read from before its committed offset, so that the state
+  /// already includes records that will come again.
   void warn_of_rewind(const std::string& input) const;
   /// Returns Errc::kInvalid or Errc::kTooLarge if the record cannot be an update. It needs a key.
   [[nodiscard]] Result<void> check_update(PartitionId partition, ProducerRecord record);

@@ -10,7 +10,7 @@
 
 namespace spool {
 
-/// It borrows the printer, and is for one thread.
+/// Formats one record at a time. It borrows the printer, and is not thread-safe.
 class ProgramText {
  public:
   ProgramText(const Printer& printer, const ConsumeOptions& options)
@@ -20,9 +20,9 @@ class ProgramText {
         is_value_(!has_command_ || (printer.value_as_it_stands() && !options.key_delimiter)),
         awaits_heading_(options.csv && printer.heading().empty()) {}
 
-  /// Sets the text, the ending and the decoded key of `out`. `decoded` is the reader's current
-  /// record after any schema was applied, and `number` counts the records from 1. The text is valid
-  /// until the next call, and only as long as `decoded`.
+  /// Sets `out.text`, `out.decoded_key` and, if the text still needs its delimiter, `out.ending`.
+  /// `decoded` is the reader's current record after any schema was applied, and `number` counts the
+  /// records from 1. The text is valid until the next call, and only as long as `decoded`.
   void format(const PartitionReader& reader, const RecordView& decoded, std::int64_t number,
               InputRecord& out) {
     out.decoded_key = decoded.key;

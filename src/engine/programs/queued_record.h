@@ -20,10 +20,10 @@ namespace spool {
 
 static_assert(std::endian::native == std::endian::little, "files of results are little-endian");
 
-/// The fixed part of an entry. The comments describe a result; InputQueue::Entry gives `source` and
-/// `topic` other meanings.
+/// The fixed part of an entry. The comments below describe a result. In InputQueue, `source` is
+/// instead the entry's number of records, and `topic` is the kind of entry.
 struct QueuedHead {
-  /// This `key_bytes` says that the value is a block of results, as in ResultLines::text.
+  /// As `key_bytes`, this marks an entry whose value is a block of lines, each of them a result.
   static constexpr std::int32_t kLines = -2;
 
   std::int64_t offset = 0;  ///< This is the offset of the input record.

@@ -2,8 +2,8 @@
 /// Turns the output of the user's program (--exec, --pipe or --jq) into records for the target
 /// topic. For each result it fills in what the program has left out, applies options such as
 /// --key-from, chooses the topic and the partition, validates the record, and adds it to the
-/// ProgramOutput. It also warns, once for each kind, of likely mistakes such as lost keys. A runner
-/// reaches it as ResultTransaction::records.
+/// ProgramOutput. It also warns of likely mistakes such as lost keys, once for each kind. A runner
+/// reaches the builder as ResultTransaction::records.
 
 #include <bitset>
 #include <optional>
@@ -16,55 +16,68 @@
 
 namespace spool {
 
-/// The input that a result comes from: one record, or all the records of a run of the program.
+/// The input that a result comes from: one record, or all the records that one invocation of the
+/// program has read, as with --batch or --pipe.
 struct ResultOrigin {
   int id = 0;          ///< This identifies the input partition.
   Offset offset = {};  ///< This is the offset of the first record.
   /// If set, this record supplies the key, timestamp and headers that the result does not give.
   const RecordCopy* original = nullptr;
   std::optional<PartitionId> partition = {};  ///< This is the partition of the first record.
-  /// These are the run's keys. It is null if `original` is the only record.
+  /// The keys of all those records. Null if `original` is the only record.
   const InputKeys* keys = nullptr;
   bool had_keys = false;  ///< The input had keys, so a result without one is worth a warning.
 };
 
-/// Returns hints for the options that get past a result which the target refuses. Returns none if
-/// such an option is given already, or no results are stored.
+/// Returns hints that suggest --dead-letter and --on-bad skip, for an error about a refused result.
+/// Returns none if such an option is given already, or if results do not go to a topic.
 [[nodiscard]] Hints refusal_hints(const RunnerOptions& rules);
 
-/// Call open() before adding results. One thread uses it.
+/// Call open() first. Then add each result in the way that suits the program's output:
+///
+/// - add() takes any record that was parsed from a command's output. It is the general way.
+/// - add_value() is a shortcut for one plain line, and add_lines() for a block of them. Both may
+///   decline, and the caller then parses the line and calls add().
+/// - add_no_output() is for a command that has printed nothing.
+/// - prepare() and then send() are for --jq and for plain copies, where there is no output to
+///   parse.
+///
+/// A route (ResultRoute) is the target topic for the results of one input partition, with the rules
+/// for choosing a partition there. One thread uses the builder.
 class ResultBuilder {
  public:
-  /// A runner may go through a program's output twice, so that a bad result fails the run before
-  /// any of its results is added. kValidate only checks the results, and kAdd also adds and counts
-  /// them.
+  /// A runner may go through a program's output twice, so that it finds a bad result before it has
+  /// added any. kValidate only checks the results. kAdd also adds and counts them.
   enum class Pass : std::uint8_t { kValidate, kAdd };
 
   explicit ResultBuilder(RunnerContext& context)
       : context_(context), rules_(context.rules), output_(context.output) {}
 
-  /// Checks the options for parsing the output. Call it after each ProgramOutput::resolve_commit().
+  /// Prepares the builder for new results: drops the cached route, and reads the options for
+  /// parsing the output. Fails if those options are invalid. Call it again after each
+  /// ProgramOutput::resolve_commit(), which may replace the topic that the route points to.
   [[nodiscard]] Result<void> open();
   /// Drops the cached route. Call it after each commit, because a topic may gain partitions.
   void forget_route() { route_.first = -1; }
-  /// Returns a new parser for the program's output. It requires that results are stored in a topic.
+  /// Returns a new parser that splits the program's output into records for add(). It requires that
+  /// results go to a topic.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
 
-  /// Adds the record that `framer` has just parsed, as a result or as an update of --state. A
-  /// result that is invalid or that its topic would refuse goes to Framer::bad(), and is an error
-  /// unless --on-bad skips it. A result that a filter drops is no error.
+  /// Adds the record that `framer` has just parsed, as a result or as an update of --state. Fails
+  /// if the result is invalid or its topic would refuse it, unless --on-bad skips the result. A
+  /// result that a filter drops is no error.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer,
                                  const ResultOrigin& origin, Pass pass = Pass::kAdd);
-  /// Handles an --exec command that has printed nothing. That adds no result, unless the command
-  /// got a tombstone as an empty value and spool reads a single topic; then the tombstone is
-  /// forwarded.
+  /// Handles an --exec command that has printed nothing, which normally adds no result. But if the
+  /// command was given a tombstone as an empty value, and spool reads a single topic, this adds the
+  /// tombstone to the results.
   [[nodiscard]] Result<void> add_no_output(const ResultOrigin& origin, Pass pass);
-  /// Does the work of add() faster, for a line that is just a new value for `origin.original`.
-  /// Returns false, and adds nothing, if the line needs add().
+  /// Adds a result that is `origin.original` with a new value, faster than add() would. Returns
+  /// false, and adds nothing, if the line needs add(), as when the original has headers.
   [[nodiscard]] Result<bool> add_value(std::string_view value, const ResultOrigin& origin);
-  /// Does the same for up to `most` such lines at the front of `text`, whose input has no keys
-  /// or headers. It adds them as one block and returns its extent, which is empty if the first line
-  /// needs add().
+  /// Adds up to `most` lines from the front of `text` as one block of values. Their input must have
+  /// no keys or headers. Returns how many lines and bytes it has used, which is none if the first
+  /// line needs add().
   [[nodiscard]] Result<LineSpan> add_lines(std::string_view text, std::int64_t most,
                                            const ResultOrigin& origin, Pass pass = Pass::kAdd);
   /// A validated result that is ready for send(). It borrows from this builder until the next call.
@@ -73,35 +86,39 @@ class ResultBuilder {
     PartitionId partition;
     ProducerRecord record;
   };
-  /// Makes a result without a command, as for --jq: `input` with another value. --key-from and
-  /// --timestamp-from read `fields`. `changes` has the other fields of a result of -J, or is null.
-  /// Returns Errc::kInvalid or Errc::kTooLarge for a bad result.
+  /// Makes and validates a result for send(): a copy of `input` with the given value. --key-from
+  /// and --timestamp-from look up their paths in `fields`. With -J (whole records as JSON),
+  /// `changes` has the result's other fields, such as its key; otherwise it is null. Returns
+  /// Errc::kInvalid or Errc::kTooLarge for a bad result.
   [[nodiscard]] Result<Prepared> prepare(const InputRecord& input,
                                          std::optional<std::string_view> value,
                                          const JsonInput& fields,
                                          const ParsedRecord* changes = nullptr);
-  /// Adds a validated record to the output. It counts the bytes in `added`, but not the result.
+  /// Adds a validated result or dead letter to the output, and its size to `added.bytes`. For a
+  /// result, the caller must increment `added.results` itself.
   [[nodiscard]] Result<void> send(TopicProducer& topic, PartitionId partition,
                                   const ProducerRecord& record);
 
-  /// Returns whether the runner must collect InputKeys for this partition: the output can have
-  /// keys, and they may affect the partition of a result.
+  /// Returns whether the runner must collect the keys of this input partition for
+  /// ResultOrigin::keys. It must if results can have keys, and those may affect their partition.
   [[nodiscard]] bool needs_keys(int id);
-  /// Warns once if a delimiter or a null in the record could make it come back from the program as
-  /// other records. `among_others` says that the same run of the program gets further records.
+  /// Warns once if the input record may not survive being passed as text: a delimiter in it may
+  /// split it, or a null may come back as an empty string. `among_others` says that the same
+  /// invocation of the program gets further records.
   void warn_if_split(const InputRecord& record, bool among_others);
-  /// Warns once that the value of this record contains its delimiter.
+  /// Gives the warning about a delimiter in a value, for a caller that has found one by itself.
   void warn_of_split(const TopicPartition& at, Offset offset);
 
   /// Counts what was added since the last commit. ResultTransaction resets it.
   struct Tally {
     std::int64_t results = 0;
     std::size_t bytes = 0;     ///< This estimates the size of the results and the dead letters.
-    std::int64_t skipped = 0;  ///< The record counters already have these bad results.
-    std::int64_t dropped = 0;  ///< --jq has given no result for so many records.
+    std::int64_t skipped = 0;  ///< Bad results that skip() has left out.
+    std::int64_t dropped = 0;  ///< Input records for which --jq gave no result.
   };
   Tally added;
-  /// Leaves out a bad result of the record at `offset`. It requires RunnerOptions::on_skip.
+  /// Leaves out a bad result of the record at `offset`. It passes `why` to RunnerOptions::on_skip,
+  /// which must be set, and which counts the result as skipped at once.
   [[nodiscard]] Result<void> skip(Offset offset, Error why);
 
  private:
@@ -127,8 +144,8 @@ class ResultBuilder {
     if (route_.first != id) route_ = {id, output_.route(id)};
     return route_.second;
   }
-  /// Returns the route to the topic that the result names if results may choose it, or else the
-  /// usual one.
+  /// Returns the route to the topic that the result names, if that is one of several --to topics.
+  /// Otherwise returns route_of(id).
   [[nodiscard]] Result<ResultRoute> route_for(const ParsedRecord& parsed, int id);
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
@@ -150,8 +167,8 @@ class ResultBuilder {
   bool is_plain_ = false;  ///< Each line is just a value, and no option changes or filters it.
   /// This caches the last route, with its partition id.
   std::pair<int, ResultRoute> route_{-1, {}};
-  /// The last topic that a result has named and that led to the usual route. It is not checked
-  /// again.
+  /// The last topic name in a result for which route_for() fell back to route_of(). Remembering it
+  /// saves checking the name again.
   std::string checked_topic_;
   std::vector<HeaderView> headers_;
   std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;

@@ -1,17 +1,19 @@
 #pragma once
 /// Chooses the partition for a result of the user's program (--exec, --pipe or --jq), so that the
-/// records of one key stay together and in order. ResultBuilder calls it for every command. The
-/// first rule that applies decides:
+/// records of one key stay together and in order. ResultBuilder calls it.
+///
+/// A result names a partition if it has the JSON field "partition". A result follows its input if
+/// it goes to the partition with the same number, modulo the target's partition count: from
+/// partition 5 to partition 1 of 4. The first rule that applies decides:
 ///
 ///   1. If the input's partition is unknown, the result goes to the partition that it names.
-///   2. With `replay --partitions keep`, the result follows its input's partition.
+///   2. With `replay --partitions keep`, the result follows its input.
 ///   3. If the result names another partition than its input's, it goes there.
-///   4. A result with its input's key goes where a plain copy of that record would.
-///   5. A result without a key follows its input's partition if it keeps the input's metadata or
-///      names that partition, or if the route does not spread results.
+///   4. A result with its input's key goes where a copy of the input would (ResultRoute::Copies).
+///   5. A result without a key follows its input in a replay. In other commands it does so if it
+///      names the input's partition, or inherits the input's metadata (as with --keep-metadata).
 ///
-/// The topic's partitioner places every other result. To follow a partition that the target lacks
-/// is to use its number modulo the target's partition count.
+/// The topic's partitioner places every other result.
 
 #include <cstdint>
 #include <optional>
@@ -23,7 +25,7 @@
 
 namespace spool {
 
-/// The target topic for the results of one input partition.
+/// A route: the target topic for the results of one input partition, and how to partition them.
 struct ResultRoute {
   /// Says where a plain copy of an input record with a key would go.
   enum class Copies : std::uint8_t {
@@ -33,8 +35,7 @@ struct ResultRoute {
   };
   TopicProducer* topic = nullptr;
   Copies copies = Copies::kAreHashed;
-  /// Whether a result with no key and none of its input's metadata may go to any partition. It is
-  /// false in a replay.
+  /// If false, as in a replay, rule 5 makes every result without a key follow its input.
   bool spreads = true;
 };
 
@@ -43,11 +44,11 @@ struct PartitioningFacts {
   std::optional<PartitionId> named;  ///< The result's field "partition" has this value.
   std::optional<PartitionId> input;  ///< This is the input's partition, if that is known.
   bool has_key = false;
-  /// The result has its input's key. For a result without a key, it is true only if the result
-  /// keeps its input's metadata.
+  /// The result has its input's key. For a result without a key, this says instead that the result
+  /// inherits its input's metadata.
   bool same_key = false;
-  /// The key comes from --key-from. Even a key that has not changed is then hashed, or it could be
-  /// in another partition than the other records that now have it.
+  /// The key comes from --key-from, so rule 4 does not apply. Even an unchanged key is hashed, to
+  /// put the result in the same partition as the other records that now have this key.
   bool new_key = false;
 };
 
@@ -56,9 +57,9 @@ struct PartitioningFacts {
 [[nodiscard]] std::optional<PartitionId> result_partition(const ResultRoute& route,
                                                           const PartitioningFacts& result);
 
-/// Advises the user of produce that records keep the partition that they name although --key-from
-/// has changed their keys. It is silent if the topic has one partition or an option overrides the
-/// names.
+/// Advises the user of produce that records stay in the partition that they name, although
+/// --key-from has changed their keys. It is silent if the topic has one partition, or if an option
+/// such as --partitioner overrides the named partitions.
 void advise_of_named_partitions(const TopicProducer& topic, const JobAdvice& advice);
 
 /// Remembers the partitions and keys of the records that one run of the program has read, as with
@@ -71,9 +72,12 @@ class InputKeys {
   /// Remembers a record's partition, and its key if one is given. It ignores a record without a
   /// partition.
   void add(std::optional<PartitionId> partition, const std::optional<std::string_view>& key = {});
-  /// Returns the facts for a result with this key and named partition. The input's partition is one
-  /// that had the key, preferably `named`. Failing that, it is `named` if the run has read from
-  /// there, or the run's only partition, or else unknown.
+  /// Returns the facts for a result with this key and named partition. As the input's partition it
+  /// takes the first of these that exists:
+  ///
+  /// - a partition in which the run has read the key, preferably `named`;
+  /// - `named`, if the run has read from there;
+  /// - the run's only partition.
   [[nodiscard]] PartitioningFacts facts_for(const std::optional<std::string_view>& key,
                                             std::optional<PartitionId> named) const;
   [[nodiscard]] bool overflowed() const { return used_ >= kKeysMax; }

@@ -19,10 +19,15 @@
 
 namespace spool {
 
-/// Call resolve_commit() first and finish() last. In between, add a record's results through
-/// `records` and call complete(), or call dead_letter() for it; then commit. A completed record
-/// that is not committed yet is called staged. Without --to, and while no dead letter waits, there
-/// is nothing to store, so complete() releases the position at once. One thread uses it.
+/// Call resolve_commit() first and finish() last. In between:
+///
+/// - For a record that has succeeded, add its results through `records`, and call complete().
+/// - For a record that has failed, call dead_letter().
+/// - Call commit_if_due() regularly, or commit() to commit at once.
+///
+/// A record is staged from complete() until its commit. Without --to there are no results to store,
+/// so complete() passes the position on to the output at once, unless a dead letter waits. One
+/// thread uses the class.
 class ResultTransaction {
  public:
   explicit ResultTransaction(RunnerContext& context)
@@ -34,7 +39,8 @@ class ResultTransaction {
 
   ResultBuilder records;
 
-  /// Opens the output's topics if need be, and finishes a commit in doubt that has taken effect.
+  /// Opens the output's topics if need be. If the last commit was in_doubt(), finds out whether it
+  /// has taken effect, and if so counts its records as committed.
   [[nodiscard]] Result<void> resolve_commit();
   /// Returns whether anything may be added. Nothing may while a commit has to be repeated or the
   /// output is not ready, or after fail_permanently().
@@ -53,24 +59,27 @@ class ResultTransaction {
     Failure failure;
   };
   /// Adds a dead letter, and completes its record. With --max-failures the dead letter is only held
-  /// until end_failure_streak(). The failure that reaches the limit returns an error, and none of
-  /// the held records is then dead-lettered or committed.
+  /// until end_failure_streak(). With --max-failures 3, for example, the third failure in a row
+  /// returns an error, and none of the three records is dead-lettered or committed.
   [[nodiscard]] Result<void> dead_letter(Failed failed);
   /// Resets the count of failures in a row, and adds the held dead letters. Call it when a record
   /// has succeeded, or none will follow. Returns Errc::kCancelled if --max-failures was reached.
   [[nodiscard]] Result<void> end_failure_streak();
   [[nodiscard]] bool holds_dead_letters() const { return !held_.empty(); }
-  /// Remembers that a record is to be dead-lettered, and not processed, when it comes again.
-  /// Returns false if that is known already.
+
+  // A broker refuses a whole batch without naming the bad result. So with --dead-letter, the
+  // records are processed again in ever smaller transactions, until one record is refused alone.
+  /// Marks a record whose result was refused. When the record is read again, the runner is to
+  /// dead-letter it without processing it. Returns false if it is marked already.
   bool remember_refusal(const TopicPartition& at, Offset offset, const std::string& why) {
     return refusals_.try_emplace({at, offset}, why).second;
   }
   /// Returns the reason that remember_refusal() has for the record, if any.
   [[nodiscard]] std::optional<Failure> refusal(const InputRecord& record) const;
-  /// Returns the most records that a transaction should have while a refused result is searched
-  /// for, or else nullopt. A broker refuses whole batches, so with --dead-letter the records are
-  /// processed again in transactions of half the size, until one record is refused alone.
+  /// Returns the most records that a transaction should have during that search, or nullopt if
+  /// there is no search. Each refusal halves the limit.
   [[nodiscard]] std::optional<std::int64_t> bisect_limit() const { return bisect_limit_; }
+
   /// Returns whether the added bytes and `more` reach what one commit can send before it times out.
   [[nodiscard]] bool reaches_commit_size(std::size_t more = 0) const {
     return records.added.bytes + more >= bytes_max_;
@@ -79,8 +88,8 @@ class ResultTransaction {
   [[nodiscard]] bool full() const {
     return reaches_commit_size() || (bisect_limit_ && staged_records_ >= *bisect_limit_);
   }
-  /// Stages the partition's records below `next`, all of whose results have been added. `count`
-  /// says how many of them are new since the last call and were not dead-lettered.
+  /// Stages the partition's records below `next`, all of whose results have been added. `count` is
+  /// the number of records that this call newly stages, not counting dead-lettered ones.
   void complete(int id, const TopicPartition& at, Offset next, std::int64_t count);
   /// Returns whether a position is staged for the partition.
   [[nodiscard]] bool has(int id) const { return staged_.contains(id); }
@@ -101,26 +110,29 @@ class ResultTransaction {
   [[nodiscard]] Result<void> commit_if_due(bool caught_up);
   /// Limits `wait` to the time when commit_if_due() should be called next.
   void prepare_wait(WaitSet& wait, bool caught_up) const;
-  /// Commits what is staged. If the group is rebalancing or a followed cluster is away, it succeeds
-  /// without committing: empty() stays false, and the caller tries again. If a partition was lost,
-  /// the transaction is dropped, and the others restart at their committed offsets. An error is
-  /// permanent.
+  /// Commits what is staged. An error is permanent. In two cases it succeeds without committing:
+  ///
+  /// - The group is rebalancing, or the cluster is unreachable under --follow. If empty() is still
+  ///   false, the caller must try again.
+  /// - A partition was lost. The transaction is dropped, and its other partitions restart at their
+  ///   committed offsets.
   [[nodiscard]] Result<void> commit();
   /// Starts sending the staged results in place of commit(), so that those of the next transaction
   /// can be added meanwhile. Nothing may be completed or committed until commit_ahead(). Returns
   /// false if the output cannot do that now.
   [[nodiscard]] bool send_ahead();
   [[nodiscard]] bool sent_ahead() const { return state_ == State::kSentAhead; }
-  /// Commits what was sent ahead. Unless it returns true, that is not committed, and the results
-  /// added since are dropped, so the caller must read their records again.
+  /// Commits what was sent ahead, and returns true. On false or an error, that commit has not
+  /// succeeded. The results added since send_ahead() are then dropped, so the caller must read
+  /// their records again.
   [[nodiscard]] Result<bool> commit_ahead();
   /// Drops what was added or staged, except what was sent ahead. It requires accepts().
   void discard();
   /// Makes sure that nothing more is committed, and returns `error`. Call it if adding the results
   /// of a record has failed part-way.
   [[nodiscard]] Result<void> fail_permanently(const Error& error);
-  /// Makes the last commit, and repeats it for up to kFinalCommitMs while the group rebalances;
-  /// then it returns Errc::kTimeout. Records whose dead letters are still held stay uncommitted.
+  /// Makes the last commit. While the group rebalances it retries, and returns Errc::kTimeout after
+  /// kFinalCommitMs. Records whose dead letters are still held stay uncommitted.
   [[nodiscard]] Result<void> finish();
 
  private:
@@ -130,8 +142,8 @@ class ResultTransaction {
     kMustRepeat,  ///< The commit has to be repeated.
     kFailed,      ///< Nothing is committed any more.
   };
-  /// Returns the --linger for `policy_`. Without --to, it is the Committer that waits for a long
-  /// one.
+  /// Returns the --linger for `policy_`. Without --to, a long --linger gives nullopt, because
+  /// consume's Committer, which commits offsets in the background, does that waiting.
   [[nodiscard]] static std::optional<std::int64_t> linger_ms(const GroupOptions& options) {
     const auto& ms = options.commit_linger_ms;
     return options.to || ms < CommitPolicy::kIntervalMs ? ms : std::nullopt;
@@ -156,7 +168,7 @@ class ResultTransaction {
   std::int64_t failures_ = 0;  ///< So many records in a row have failed.
   std::map<std::pair<TopicPartition, Offset>, std::string> refusals_;
   std::optional<std::int64_t> bisect_limit_;
-  /// The refused result is among those of so many further records.
+  /// The number of upcoming records among which the refused result is searched for.
   std::int64_t suspects_ = 0;
   LaneCommit last_done_;  ///< This position follows the last record that has succeeded.
   InputPositions staged_;

@@ -34,11 +34,11 @@ class ExternalOffsets;
 
 /// Describes the program, the text that it reads, and how its output becomes records.
 struct RunnerOptions {
-  GroupOptions options;  ///< These are the program's options, such as -j and --batch.
+  GroupOptions options;  ///< The program's options, such as -j and --batch.
   bool follows = false;  ///< The command waits for new input, as with -f.
   bool is_live = false;  ///< The input may pause for long: it is followed, or is standard input.
-  /// A run of --pipe ends once it has caught up or grown large, instead of lasting until the end of
-  /// the input.
+  /// A run of --pipe ends once no more input is waiting, or at a size limit. If false, the run
+  /// lasts until the end of the input.
   bool cuts_runs = follows;
   /// No position is saved, so running spool again stores the results twice.
   bool rerun_repeats = false;
@@ -46,8 +46,8 @@ struct RunnerOptions {
   bool rerun_keeps_offsets = false;
   /// --on-bad is given, so a hint must say that --dead-letter replaces it.
   bool has_on_bad = false;
-  /// A filter of consume counts and reports each record just before the runner gets it. The runner
-  /// must then process records at once, so --jq uses no thread pool.
+  /// consume has a filter, such as --where, which counts and reports each record just before the
+  /// runner gets it. The runner must then process records at once, so --jq uses no thread pool.
   bool has_input_filter = false;
 
   // These describe the text that the program reads.
@@ -76,24 +76,24 @@ struct RunnerOptions {
   FramingOptions framing = {};   ///< It splits the program's output into records.
   bool raw = false;              ///< Printed results are not escaped on a terminal.
   bool reads_one_topic = false;  ///< The input is a single topic, and no pattern can add another.
-  /// The partitioner must see each result, so none are sent in blocks.
+  /// The partitioner chooses a partition for each result, so no results are sent in blocks.
   bool chooses_singly = false;
   /// A result whose key --key-from has not changed stays in its partition. This is for jobs of
   /// produce that began with 0.7.0 or earlier.
   bool keeps_unchanged_keys = false;
-  /// Sees a result before the shaper does, and returns false if a filter drops it. With `is_trial`
-  /// the result is only being validated, and comes again to be stored.
+  /// Filters a result before `shaper` gets it: false drops the result. With `is_trial`, the result
+  /// is only being validated, and comes again to be stored.
   std::function<Result<bool>(Offset, ProducerRecord&, bool is_trial)> select = {};
   /// It sets a result's key, timestamp and headers, as with --key-from.
   std::shared_ptr<RecordShaper> shaper = {};
   /// Returns the name of the record's file. It is set only if the shaper needs that.
   std::function<std::string_view(Offset)> file_name = {};
-  /// It sees each result after the shaper.
+  /// Observes each result after `shaper` has changed it.
   std::function<void(const ProducerRecord&)> on_shaped = {};
   /// Counts a bad record or result that the BadRecordPolicy skips. An error stops the runner.
   std::function<Result<void>(Offset, Error)> on_skip = {};
-  /// Holds the format and header of a command's CSV output, as Framer::dialect() returns them, so
-  /// that a later run which prints no header can be parsed.
+  /// Holds the separator and header of a command's CSV output, so that a later run which prints no
+  /// header can be parsed.
   struct Dialect {
     std::string text = {};   ///< It is empty unless an earlier run or file has shown the dialect.
     bool continued = false;  ///< This run starts in the middle of its input file.
@@ -103,15 +103,16 @@ struct RunnerOptions {
   /// It saves the dialect after a run.
   std::function<void(Offset, const std::string&)> keep_dialect = {};
 
-  /// Is called just before a command starts, with the offset of its first record.
+  /// Announces that a command is about to start, with the offset of its first record.
   std::function<void(Offset)> on_start = {};
-  /// Is called when a run of --pipe without --batch has succeeded without a result. An error leaves
+  /// Announces that a run of --pipe without --batch has succeeded without a result. An error leaves
   /// the run uncommitted.
   std::function<Result<void>()> on_no_results = {};
-  /// Is called when the results of the records [from, to) may lack some of their data, so that
-  /// --after must keep their file.
+  /// Announces that the results of the records [from, to) may lack some of their data, so that
+  /// --after must keep the input file.
   std::function<void(KeepReason, Offset from, Offset to)> on_keep_reason = {};
-  /// Returns where the fields that --jq finds in the record's file are collected, or null.
+  /// Returns the tally of the fields that --jq has found or missed in the record's file, or null.
+  /// The tally reveals a file that gives only nulls because a field is absent.
   std::function<FieldEvidence*(Offset)> evidence = {};
 };
 
@@ -124,29 +125,30 @@ struct RunnerOptions {
 [[nodiscard]] RunnerOptions runner_options_for_topics(const ConsumeOptions& options,
                                                       const Reporter& reporter);
 
-/// Connects a Runner to its input and its output. The caller owns it and all that it refers to, and
-/// keeps them alive for as long as the runner. It is for the runner's thread.
+/// Connects a Runner to its input and its output. The caller owns the context and all that it
+/// refers to, and keeps them alive for as long as the runner. Only the runner's thread may use it.
 struct RunnerContext {
   const RunnerOptions& rules;
   const EngineContext& engine;
   ProgramInput& input;
   ProgramOutput& output;
   std::string scratch_dir;  ///< Text that is too large for memory is buffered there.
-  // These two are standard output and its delivery. Both are null if results go to a topic.
+  // Standard output, and how far its reader has got. Both are null if results go to a topic.
   Output* printed = nullptr;
   const Delivery* delivery = nullptr;
   ExternalOffsets* external_offsets = nullptr;  ///< It is null without --offsets-from.
   FinishedJobCache* job_cache = nullptr;  ///< It is null unless consume -g -j keeps finished jobs.
   /// It gives advice that a job with --resume should hear only once, even across restarts.
   JobAdvice late_advice{engine.reporter};
-  /// After Runner::finish(), this is the record that has stopped the runner, if it failed by itself
-  /// and all earlier records are processed. The caller adds a hint on how to skip it.
+  /// The record that stopped the runner, for the caller's hint on how to skip it. It is valid after
+  /// Runner::finish(), and set only if one record is to blame and all earlier ones are processed.
   std::optional<InputPlace> failed_record = {};
   /// The caller describes its input here, for the timing of commits.
   CommitPolicy::Input latest_input = {};
   RetryWatch retries{engine.reporter};
   std::function<void()> on_retry = {};  ///< plan_retry() calls it, unless it is empty.
-  // report_ignored_failure() has warned of a command that succeeded, or of one that failed.
+  // report_ignored_failure() has warned of a command that succeeded (first flag) or failed
+  // (second).
   bool warned_of_failed_stage = false;
   bool warned_of_stage_before_failure = false;
 
@@ -154,13 +156,13 @@ struct RunnerContext {
   /// repeated. Returns the delay before that in milliseconds.
   [[nodiscard]] std::int64_t plan_retry(Attempts& attempts, Outcome outcome,
                                         const std::string& place, const std::string& why);
-  /// Warns if a stage of a shell pipeline has failed without failing the command; see
-  /// CommandEnd::ignored_failure. --pipe warns each time. --exec warns once for a command that
-  /// succeeded, and once for one that failed. `first` is the run's first record.
+  /// Warns if a stage of a shell pipeline has failed and the shell has hidden that, as it does for
+  /// `a` in `a | b`. --pipe warns each time. --exec warns once for a command that succeeded, and
+  /// once for one that failed. `first` is the run's first record.
   void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first);
 
-  /// Reports that the run that began at `first` has succeeded without reading all its input, which
-  /// counts as processed. Fails under --strict, unless the command is head(1).
+  /// Reports that the run that began at `first` has succeeded without reading all its input. The
+  /// unread records count as processed. Fails under --strict, unless the command is head(1).
   [[nodiscard]] Result<void> skip_unread(const std::string& what, const TopicPartition& at,
                                          Offset first) const;
 
@@ -192,9 +194,8 @@ class Runner {
  public:
   virtual ~Runner() = default;
 
-  /// Opens the output and --joblog, and finds out whether a commit with an unknown outcome has
-  /// taken effect. It must be called before the first record, and whenever committed offsets are
-  /// about to be read.
+  /// Opens the output and --joblog. If the outcome of an earlier commit is unknown, finds out
+  /// whether it took effect. Call it before the first record, and before reading committed offsets.
   [[nodiscard]] virtual Result<void> resolve_commit() = 0;
 
   /// Returns whether the runner has room for a record of that partition now.
@@ -202,11 +203,11 @@ class Runner {
   /// Adds a record, and copies what it needs of it. Returns false if the runner has failed and
   /// wants no more records; finish() then returns the error.
   [[nodiscard]] virtual bool accept(const InputRecord& record) = 0;
-  /// Adds a record that bypasses the program, and is dead-lettered in its turn. It requires
-  /// --dead-letter, which --pipe without --batch does not have.
+  /// Adds a record that bypasses the program, and is dead-lettered in input order. It requires
+  /// --dead-letter, so it is never called for --pipe without --batch.
   virtual void reject(const InputRecord& /*record*/, const Failure& /*why*/) { CHECK(false); }
-  /// Once accepts() is true, returns how many records may be added without asking again, singly or
-  /// in blocks. 0 means that the runner needs each record by itself.
+  /// Returns how many records may be added, singly or in blocks, without calling accepts() again. 0
+  /// means that blocks are not allowed. Call it only once accepts() is true.
   [[nodiscard]] virtual std::int64_t lines_wanted(int /*id*/) const { return 0; }
   /// Adds a block of at most lines_wanted() records.
   virtual void accept_lines(const InputLines& /*lines*/) { CHECK(false); }
@@ -219,12 +220,12 @@ class Runner {
   /// Returns whether work is under way that keeps this partition from being released in a
   /// rebalance.
   [[nodiscard]] virtual bool busy(int id) const = 0;
-  /// Is called just before a partition that is not busy() goes back to its group.
+  /// Announces that a partition is about to go back to its group. It must not be busy().
   virtual void release(int /*id*/) {}
   /// Returns whether all records that were added are committed.
   [[nodiscard]] virtual bool idle() const = 0;
-  /// Returns whether a command is running or about to be retried, which is not idle time for
-  /// --timeout.
+  /// Returns whether a command is running or about to be retried. --timeout does not count that
+  /// time.
   [[nodiscard]] virtual bool working() const { return !idle(); }
   /// Returns whether all work is done and waits for a timed commit, so that reading the next record
   /// at once would gain nothing.

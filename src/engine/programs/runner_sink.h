@@ -1,7 +1,7 @@
 #pragma once
 /// Connects the read loop of `consume` to a Runner, for --exec, --run, --pipe and --to. The sink
-/// formats each record for the program, and has the results committed with the group's offsets
-/// through a GroupTransaction. produce and replay use ProgramDriver instead.
+/// formats each record for the program. The results are committed together with the group's
+/// offsets. produce and replay use ProgramDriver instead.
 
 #include <memory>
 
@@ -9,9 +9,12 @@
 
 namespace spool {
 
-/// Returns the sink. Both arguments must outlive it. If the program fails or is retried in a
-/// partition that has no committed offset yet, the sink commits the start offset, so that the group
-/// shows lag. That does not apply to a trial run with -c that stores nothing.
+/// Returns the sink. Both arguments must outlive it.
+///
+/// A group shows no lag for a partition without a committed offset, which would hide a failing
+/// program. So when the program fails or is retried, the sink commits the start offset of such
+/// partitions. A trial run commits no start offset, so that its failure leaves no group behind. A
+/// trial has -c or --last, and none of --to, --dead-letter and --offsets-from.
 [[nodiscard]] std::unique_ptr<Sink> make_runner_sink(SinkContext& context, Backend& backend);
 
 }  // namespace spool

@@ -1,18 +1,17 @@
 #pragma once
-/// Notices when a stage of the user's shell pipeline fails, as `a` may in `--pipe 'a | b'`. A shell
+/// Detects a failed stage in the user's shell pipeline, such as `a` in `--pipe 'a | b'`. A shell
 /// reports only the last stage's status, and turning on pipefail would change what commands print.
-/// So CommandLauncher parses the command and rewrites it to report each stage's status, and Command
-/// interprets that report. Nothing here does I/O.
+/// So CommandLauncher rewrites the command to write a report of its stages' statuses, and Command
+/// reads that report after the run. Nothing here does I/O.
 ///
-/// --pipe runs in bash, where an added line reports PIPESTATUS. If the command is a lone pipeline,
-/// with nothing before it, a failed stage fails the run. In any other command only the shell's
-/// status counts, and a failed stage of the last pipeline is a warning.
+/// A lone pipeline is one that is the whole command: `a | b`, but not `cd x; a | b`.
+/// - --pipe runs in bash, and uses reporting() and statuses_in(). A failed stage of a lone pipeline
+///   fails the run. In any other command, a failed stage of the last pipeline is only a warning.
+/// - --exec runs in sh, and uses wrapping() and wrapped_statuses_in(). A failed stage is only a
+///   warning. Status 1 is often an answer, as in `diff | wc -l`. So --exec warns of status 1 only
+///   for a lone pipeline that printed nothing although its results are to be stored.
 ///
-/// --exec runs in sh, which has no PIPESTATUS, so each stage reports for itself. A failed stage is
-/// only a warning there. Status 1 is often an answer, as in `diff | wc -l`, so --exec reports it
-/// only if the command is a lone pipeline, stores its results, and printed nothing.
-///
-/// Two statuses are no failure: SIGPIPE in a stage before the last, and status 1 of a grep.
+/// SIGPIPE in a stage before the last does not count as a failure, nor does status 1 of a grep.
 
 #include <set>
 #include <span>
@@ -28,54 +27,57 @@ inline constexpr const char* kPipefailHint =
     "to stop at a failed stage, begin the command with 'set -e; set -o pipefail;', but head, or a "
     "grep without a match, then fails the run too";
 
-/// Describes a command, and above all the top-level pipeline that ends it.
+/// Describes a command's last top-level pipeline, such as `b | c` in `a; b | c`.
 struct ShellPipeline {
   struct Stage {
     std::string text;
     bool searches = false;  ///< It is a grep or rg, whose status 1 means that nothing was found.
     bool compares = false;  ///< It is a diff or cmp, whose status 1 means that something differs.
-    /// It redirects to or from a file, so status 1 may mean that the shell could not open that.
+    /// The stage has a file redirection, so status 1 may mean that the file could not be opened.
     bool redirects = false;
-    std::size_t at = 0;  ///< `text` begins there in the command.
+    std::size_t at = 0;  ///< The position of `text` in the command.
   };
   /// These are the stages of the last pipeline; a simple command is one stage. There are none if
   /// that pipeline runs in the background, is negated, or could not be parsed.
   std::vector<Stage> stages;
-  bool is_lone = false;   ///< That pipeline is the whole command.
-  bool pipefail = false;  ///< The command has set pipefail for it.
-  /// This is the position of the && or || before that pipeline, or npos. It is set only if the
-  /// pipeline might not run, and leave the PIPESTATUS of an earlier one.
+  bool is_lone = false;   ///< The last pipeline is the whole command.
+  bool pipefail = false;  ///< The command turns pipefail on for the last pipeline.
+  /// The position of the && or || before the last pipeline, if an earlier pipe exists; else npos.
+  /// In `a | b && c | d`, `c | d` may never run, and PIPESTATUS then describes `a | b`.
   std::size_t condition_at = std::string::npos;
-  bool has_unchecked_pipe = false;  ///< The command has another pipe, without pipefail.
+  bool has_unchecked_pipe = false;  ///< A pipe outside `stages` runs without pipefail.
   /// This is the name of the first program, without its folder. Builtins such as `set` and `cd` do
   /// not count.
   std::string first_program;
 
   /// Analyses a command whose syntax the shell has accepted. It never fails.
   [[nodiscard]] static ShellPipeline parse(std::string_view command);
-  /// Returns the command for bash, extended to write the statuses of `stages` to the descriptor
+  /// For bash: extends the command to write PIPESTATUS, the statuses of `stages`, to the descriptor
   /// `fd`.
   [[nodiscard]] std::string reporting(std::string command, int fd) const;
-  /// Parses what that command has written. Unless the pipeline ran, the result may not have one
-  /// status for each stage.
+  /// Parses the report of a command from reporting(). Returns one status for each stage if the
+  /// pipeline ran. Otherwise the number of statuses may differ.
   [[nodiscard]] std::vector<int> statuses_in(std::string_view report) const;
-  /// Returns the command for sh, in which each stage before the last writes its failure to `fd`.
-  /// Returns an empty string if there are fewer than two stages, or if the rewrite could change the
-  /// command's meaning.
+  /// For sh, which has no PIPESTATUS: wraps each stage but the last, so that a failed stage writes
+  /// its own status to `fd`. Returns an empty string if there are fewer than two stages, or if the
+  /// rewrite could change the command's meaning.
   [[nodiscard]] std::string wrapping(std::string command, int fd) const;
-  /// Parses what that command has written, and returns one status for each stage. `last` is the
-  /// shell's status, and a stage that reported nothing gets 0.
+  /// Parses the report of a command from wrapping(), and returns one status for each stage. The
+  /// last stage gets `last`, the shell's status. A stage that reported nothing gets 0.
   [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
-  // In the next two, `left_input` says that the command has not read all its input. A first stage
-  // that redirects may then never have run, so its status 1 is not excused.
-  /// Explains a run whose status is the shell's, which `end` has already. Adds the hints, and the
-  /// first failed stage that this status hides. Status 1 of such a stage is worth a warning only
-  /// with `reports_1`.
+
+  // After a run, call decide_status() for a lone pipeline of --pipe, and otherwise explain().
+  // `left_input` says that the command has not read all its input. Status 1 of a first stage such
+  // as `grep x >file` then counts as a failure, because the redirection may have failed.
+
+  /// Adds hints to `end`, and describes there the first failed stage that the shell has hidden.
+  /// `end.status` must hold the shell's status, and is not changed. A stage with status 1 is put in
+  /// `end.ignored_failure` only if `reports_1` is set.
   void explain(std::span<const int> statuses, bool left_input, bool reports_1,
                CommandEnd& end) const;
-  /// Decides how a lone pipeline of --pipe ended. Requires one status for each stage. Sets the
-  /// status, the stage and the hints of `end`. Among several failed stages, the first whose status
-  /// is in `preferred` counts, or else the first. Without a failed stage, the status is 0.
+  /// Sets the status, the stage and the hints of `end` from the first failed stage. A failed stage
+  /// whose status is in `preferred` takes priority. If no stage has failed, the status is 0.
+  /// Requires one status for each stage.
   void decide_status(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
                      CommandEnd& end) const;
 };

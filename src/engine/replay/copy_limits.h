@@ -1,15 +1,18 @@
 #pragma once
-/// Keeps the copy that `replay --verbatim` makes from deleting records that its source keeps.
-/// ReplayTargets::lift_limits() applies the change.
+/// Works out the configs that a topic copied by `replay --verbatim` needs, so that its retention
+/// and compaction remove no record that the source keeps. ReplayTargets::lift_limits() applies
+/// them.
 
 #include "store/store.h"
 
 namespace spool {
 
-/// Returns the change that raises the copy's retention.ms, retention.bytes, delete.retention.ms and
-/// min.compaction.lag.ms to those of the source. It lowers none, because a copy may be meant to
-/// keep more. A source without its own retention.ms counts as unlimited. If the copy compacts or
-/// deletes and the source does not, the copy also gets the source's cleanup.policy.
+/// Returns the change to the copy's configs:
+/// - retention.ms, retention.bytes, delete.retention.ms and min.compaction.lag.ms are raised to the
+///   source's values. None is lowered, because a copy may be meant to keep more. A source without
+///   its own retention.ms counts as unlimited.
+/// - max.compaction.lag.ms is removed if it is below the source's min.compaction.lag.ms.
+/// - cleanup.policy becomes the source's if only the copy compacts, or only the copy deletes.
 [[nodiscard]] TopicChange lifted_limits(const TopicConfig& source, const TopicConfig& copy);
 
 }  // namespace spool

@@ -1,7 +1,7 @@
 #pragma once
-/// Sends the records of a replay that has a target and no program. ReplayLoop calls it. Each record
-/// goes to the producer with its origin, by which a rerun with --resume recognizes what an
-/// interrupted run has stored in a directory.
+/// Sends the records of a replay to the target topics, when there is no program. ReplayLoop calls
+/// it. Each record goes to the producer with its origin. A rerun with --resume uses the origins to
+/// recognize the records that an interrupted run has stored in a directory.
 ///
 /// A record that is too large for the target, lacks a key that the target needs, or was refused by
 /// a broker in an earlier attempt goes to ReplayDeadLetters. Without --dead-letter it is an error.
@@ -16,7 +16,8 @@ namespace spool {
 /// record, skip_if_stored() must precede accept(), because it chooses the target's partition.
 class CopySink final : public ReplaySink {
  public:
-  /// `copied_ids` watches schema IDs, and is null unless the target has another schema registry.
+  /// `copied_ids` warns of a schema ID that means something else in the target's schema registry.
+  /// It is null unless the two sides have different registries.
   CopySink(ReplayCheckpoints& checkpoints, ReplayDeadLetters& dead_letters, ReplayTally& tally,
            schema::CopiedIds* copied_ids, const ReplayOptions& options, const EngineContext& engine)
       : checkpoints_(checkpoints),
@@ -29,11 +30,13 @@ class CopySink final : public ReplaySink {
     if (options.origin_headers) origin_headers_.emplace();
   }
 
-  /// Also returns true for a record that an interrupted run left out before it stored later ones.
-  /// Such a record cannot be stored in order any more, so it is refused unless --resend-doubtful is
-  /// given.
+  /// Returns true if an interrupted run has got past the current record in the target's partition.
+  /// That run may have left the record out as bad. Even if the record is acceptable now, it can no
+  /// longer be stored in order, so it goes to reject() unless --resend-doubtful is given.
   Result<bool> skip_if_stored(ReplaySource& source) override;
+  /// Sends the current record as it was read, and ignores `decoded`. Never returns false.
   Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
+  /// Makes the current record a dead letter, or fails if the options do not allow that.
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override;
 
  private:

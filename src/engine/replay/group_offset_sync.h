@@ -1,12 +1,14 @@
 #pragma once
-/// `replay --groups`: commits offsets on the target that correspond to the groups' offsets on the
-/// source, so that their consumers can continue there. OffsetSyncStore calls it for a
-/// record-by-record copy, whose offsets OffsetTranslator maps. VerbatimRun calls it with unchanged
-/// offsets.
+/// Commits consumer groups' offsets on the target for `replay --groups`, so that their consumers
+/// can continue there. In a record-by-record copy the records get new offsets, so OffsetTranslator
+/// first translates each group's offset. In a verbatim copy the offsets stay the same. The callers
+/// are OffsetSyncStore and VerbatimRun.
 ///
-/// A group's offset on the target is normally only raised. It is lowered only if a replay committed
-/// it, if it is beyond the log end, or if it is left from before this copy began. It is not raised
-/// past unread records that were in the target before the copy.
+/// A group may already have an offset on the target. That offset is normally only raised, and never
+/// past unread records that the target had before the copy. It is lowered in three cases:
+/// - A replay committed it, rather than a consumer.
+/// - It is beyond the log end.
+/// - It is left from before this copy began.
 
 #include <map>
 #include <memory>
@@ -25,18 +27,21 @@ namespace spool {
 /// This class is for one thread. It borrows the backends, the options and the file.
 class GroupOffsetSync {
  public:
-  /// Connects to both sides. `selects` applies the replay's filters. `file` may be null; it
-  /// remembers which advice was given, so that a rerun does not repeat it.
+  /// Connects to both sides. `reading` holds the options of the replay's consumer, and `selects`
+  /// applies the replay's filters. `file` may be null; it remembers which advice the user was
+  /// given, so that a rerun does not repeat the advice.
   [[nodiscard]] static Result<std::unique_ptr<GroupOffsetSync>> open(
       Backend& from, Backend& to, const ReplayOptions& options, const ConsumerOptions& reading,
       OffsetTranslator::Selects selects, ResumeFile* file);
   /// This holds the offsets that a replay committed on the target, by group and partition. They
-  /// tell its commits from those of consumers, and the caller saves them between runs.
+  /// distinguish a replay's commits from a consumer's. The caller saves them between runs.
   using Notes = std::map<std::string, std::string>;
-  /// Commits the counterparts of the source's `offsets`, each limited to CopiedPartition::done, and
-  /// records them in `notes`. It skips an offset that is unchanged since the last call. A group
-  /// with members on the target is reported and left alone for at least 2 seconds, which is no
-  /// error. Returns whether it committed anything.
+  /// Translates the source's `offsets`, commits the results on the target, and records them in
+  /// `notes`. An offset beyond CopiedPartition::done counts as `done`. An offset that is unchanged
+  /// since the last call is skipped. Returns whether anything was committed.
+  ///
+  /// A group with members on the target is reported and skipped, which is no error. Calls in the
+  /// next 2 seconds skip that group too.
   [[nodiscard]] Result<bool> move(const GroupOffsets& offsets,
                                   const std::vector<CopiedPartition>& copies, Notes& notes);
   [[nodiscard]] Admin& source() { return *source_; }
@@ -80,7 +85,7 @@ class GroupOffsetSync {
 };
 
 /// Returns an Errc::kNotFound error for each group of --groups that has no offsets in these topics
-/// of the source. With -f it reports such groups as events instead, and returns none.
+/// of the source. With --follow it only tells the user of such groups, and returns an empty list.
 [[nodiscard]] Result<std::vector<Error>> missing_groups(Backend& source,
                                                         const std::vector<TopicInfo>& topics,
                                                         const ReplayOptions& options,

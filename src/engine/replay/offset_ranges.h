@@ -14,25 +14,27 @@
 
 namespace spool {
 
-/// This is a source offset and the target offset at which the same records follow.
+/// This is one position in both logs: the records from `source` on are copied from `target` on.
 struct OffsetPair {
   Offset source;
   Offset target;
 };
 
-/// This class is a list of ranges in the order of both logs, each of which begins where the last
-/// one ends.
+/// This class is a list of ranges in log order. Each range begins where the previous one ends. For
+/// example, if a filter selects 40 records of the source offsets [0, 100) and they are stored at
+/// [500, 540), the range has `begin` {0, 500}, `end` {100, 540} and `records` 40.
 class OffsetRanges {
  public:
-  /// This says that the records copied from the source offsets [begin, end) are among the target
-  /// offsets [begin, end). Either interval may be empty.
+  /// This says that the records copied from [begin.source, end.source) are among the target offsets
+  /// [begin.target, end.target). Either interval may be empty.
   struct Range {
     OffsetPair begin;
     OffsetPair end;
     std::int64_t records = 0;  ///< This counts the copied records; -1 means unknown.
     /// Some of its target offsets may hold aborted records, repeated ones, or another writer's.
     bool shared = false;
-    /// This is the ReplayOptions::filter that selected the records; 0 means several or unknown.
+    /// This is a checksum of the options that selected the records, such as --grep
+    /// (ReplayOptions::filter). 0 means several filters, or an unknown one.
     std::uint32_t filter = 0;
 
     /// Returns whether every source offset was copied.
@@ -49,13 +51,17 @@ class OffsetRanges {
   [[nodiscard]] OffsetPair end() const { return ranges_.empty() ? begin_ : ranges_.back().end; }
   [[nodiscard]] const std::vector<Range>& ranges() const { return ranges_; }
 
-  /// Records that the selected records from end().source up to `source_end` were stored at the
-  /// `records` offsets from `base`. Neighbours that both map offsets one to one are merged.
+  /// Extends the list by `records` records that were stored at consecutive target offsets from
+  /// `base` on. They were selected from the source offsets [end().source, source_end). Neighbouring
+  /// ranges that both map offsets one to one are merged.
   ///
-  /// A gap before `base` becomes a shared range, unless it is one offset and `after_marker` says
-  /// that the replay's own transaction marker is there. A `base` below end().target is a repeated
-  /// report and is ignored, unless `source_end` is new. Then the target has lost records, and all
-  /// earlier ranges are forgotten.
+  /// Normally `base` equals end().target. Otherwise:
+  /// - If `base` is higher, the gap becomes a shared range. A gap of one offset is not shared if
+  ///   `after_marker` says that the replay's own transaction marker is there.
+  /// - If `base` is lower and `source_end` is not new, the call repeats an earlier one and is
+  ///   ignored.
+  /// - If `base` is lower and `source_end` is new, the target has lost records. All earlier ranges
+  ///   are forgotten.
   void add(Offset source_end, Offset base, std::int64_t records, std::uint32_t filter,
            bool after_marker);
   /// Records that nothing is left to copy below this source offset.

@@ -1,13 +1,21 @@
 #pragma once
-/// Tracks which target offsets hold which source offsets while a replay copies records without a
-/// program, so that --groups can translate offsets in this run or a later one. ReplayAttempt owns
-/// it. It has OffsetRanges for each source partition, and saves them as notes in the resume file:
+/// Tracks which target offsets hold which source offsets, so that `replay --groups` can translate a
+/// group's offset in this run or a later one. ReplayAttempt owns it, if records are copied without
+/// a program. It keeps OffsetRanges for each source partition.
 ///
-///   ranges TOPIC PARTITION TEXT      the OffsetRanges::text() of a source partition
-///   moved KEY OFFSET                 the last commit for a group and a target partition
-///   filter last FILTER               the ReplayOptions::filter of the run that saved the file
-///   warned TOPIC offsets             the user was warned that a restored topic has other offsets
-///   origin TOPIC PARTITION FROM TO   where the copy begins; only older files have it
+/// Each range names its filter, which is a checksum of the options that selected its records, such
+/// as --grep. Translating an offset inside a range may require counting the selected source records
+/// again, and the count is only right with the same filter.
+///
+/// The state is saved as notes in the resume file. Lower-case words are literal:
+///
+///   ranges TOPIC PARTITION TEXT       the OffsetRanges::text() of a source partition
+///   moved TOPIC-PARTITION/CRC OFFSET  the offset that a replay last committed in a target
+///                                     partition, for the group whose name has the checksum CRC
+///   filter last FILTER                the filter of the last run that saved the file
+///   warned TOPIC offsets              move_groups() has given its warning for this topic
+///   origin TOPIC PARTITION FROM TO    the source and target offsets at which the copy begins;
+///                                     only older files have this note
 
 #include <optional>
 #include <vector>
@@ -20,17 +28,22 @@ namespace spool {
 /// This class is for one thread, and borrows its arguments.
 class OffsetSyncStore {
  public:
-  /// Loads the notes, and sets the file's callbacks, which from then on report stored records and
-  /// have the notes rewritten before each checkpoint. Construct it after the sources are opened and
-  /// before the targets are, because opening those reports what a killed run has stored.
+  /// Loads the notes, and sets two callbacks of `file`: one adds stored records to the ranges, and
+  /// one rewrites the notes before each checkpoint. Construct it after opening the sources and
+  /// before opening the targets. Opening a target reports the records that a killed run stored
+  /// after its last checkpoint, and the ranges must include them.
   OffsetSyncStore(ResumeFile& file, ReplaySources& sources, const ReplayTargets& targets,
                   const ReplayOptions& options);
 
-  /// Ends the opening: records reported from now on were selected by this run's filter.
+  /// Marks the records that are reported from now on as selected by this run's filter. Those
+  /// reported earlier get the previous run's filter. Call it before sending the first record.
   void begin_copying() { is_opening_ = false; }
   /// Reads the groups' offsets on the source, and commits their translations on the target.
-  /// Everything below ReplaySource::done must be in a durable checkpoint. It warns once if a backup
-  /// was restored to a cluster with other offsets.
+  /// Everything below ReplaySource::done must be in a durable checkpoint.
+  ///
+  /// A replay from a backup directory to a cluster is how a user restores topics. If such a topic's
+  /// records get new offsets, this warns once, because a consumer that stores its offsets outside
+  /// Kafka may then skip records.
   [[nodiscard]] Result<void> move_groups(GroupOffsetSync& groups);
 
  private:

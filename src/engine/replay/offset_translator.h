@@ -4,9 +4,12 @@
 /// makes it skip one.
 ///
 /// OffsetRanges gives the range that contains the offset. If offsets map one to one there, the
-/// result is a sum. Otherwise the translator reads the source to count the copied records before
-/// the offset, and reads the target to pass as many. Compaction can only make the count in the
-/// source too low. A target that may have lost records is not counted, and gives a lower bound.
+/// result is at the same distance from the range's start. Otherwise the translator reads both logs:
+/// if it counts 7 copied records before the offset in the source's range, the result follows the
+/// 7th record of the target's range.
+///
+/// Compaction of the source can only make that count too low, which is safe. If the target may have
+/// lost records, they are not counted, and the result is a lower bound.
 
 #include <functional>
 #include <map>
@@ -17,7 +20,8 @@
 
 namespace spool {
 
-/// This describes the durable copy of one partition, which has the same number in the target.
+/// This describes how far one source partition is durably copied. The target partition has the same
+/// partition number.
 struct CopiedPartition {
   const TopicInfo* source = nullptr;
   const TopicInfo* target = nullptr;
@@ -32,24 +36,27 @@ class OffsetTranslator {
  public:
   /// Returns whether the replay's filters select the reader's current record.
   using Selects = std::function<Result<bool>(const PartitionReader&)>;
-  /// `filter` is the ReplayOptions::filter of `selects`. Ranges with another one cannot be counted.
+  /// `filter` is the checksum of the options that `selects` applies (ReplayOptions::filter). The
+  /// records of a range that was copied with another filter cannot be counted again.
   OffsetTranslator(Consumer& source, Consumer& target, Selects selects, std::uint32_t filter)
       : source_(source), target_(target), selects_(std::move(selects)), filter_(filter) {}
 
   struct Translation {
     enum class Kind : std::uint8_t {
-      kExact,
-      kFirstUnread,    ///< It is no exact counterpart, but the group repeats nothing.
-      kEarlier,        ///< It is only a lower bound, so records may be read again.
-      kBeforeForeign,  ///< It is held back so that another writer's records are not skipped.
+      kExact,          ///< `offset` is the exact counterpart.
+      kFirstUnread,    ///< `offset` is not exact, but the group repeats nothing.
+      kEarlier,        ///< `offset` is only a lower bound, so records may be read again.
+      kBeforeForeign,  ///< `offset` is held back so that another writer's records are not skipped.
     };
     Offset offset;
     Kind kind = Kind::kExact;
   };
-  /// Translates the source's `offset`; `copy.ranges` must be set. The result is never beyond the
-  /// copy of the first record at or after `offset`. Nor is it beyond another writer's record at or
-  /// after `read`, which is the group's position in the target. `known` is an earlier exact result,
-  /// which shortens the count. Waits up to 5 seconds for a cluster to show the last transaction.
+  /// Translates the source's `offset`; `copy.ranges` must be set. `read` is the group's current
+  /// position in the target. From `read` on, the result skips neither the copy of a record at or
+  /// after `offset` nor a record of another writer. `known` is an earlier exact result, from which
+  /// counting can continue.
+  ///
+  /// Waits up to 5 seconds for the replay's last transaction to become visible in a target cluster.
   /// Returns Errc::kCancelled if a signal interrupts a count.
   [[nodiscard]] Result<Translation> translate(const CopiedPartition& copy, Offset offset,
                                               Offset read, std::optional<OffsetPair> known);

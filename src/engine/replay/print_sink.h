@@ -1,6 +1,6 @@
 #pragma once
-/// Prints the records of a replay without a target to standard output. The command gives it to
-/// ReplayLoop as both the sink and the flusher.
+/// Prints the records of a replay to standard output, when there is no target. The command gives it
+/// to ReplayLoop as both the ReplaySink and the ReplayFlusher.
 
 #include <string>
 
@@ -25,12 +25,12 @@ class PrintSink final : public ReplaySink, public ReplayFlusher {
   }
   Result<bool> flush() override;
   /// Updates the progress meter. After a wait, it ends the process with SIGPIPE if the reader has
-  /// closed standard output. While late records are searched for, it also checks that and flushes
-  /// every 2 ms.
+  /// closed standard output. A replay with an end time may search long for out-of-order records
+  /// without printing any. So such a replay also makes that check, and flushes, every 2 ms.
   Result<bool> poll(bool caught_up) override;
   void prepare_wait(WaitSet& wait, bool caught_up) override;
-  /// Writes the buffered rest. If not all was written, it corrects the count of written records and
-  /// returns Output::problem().
+  /// Writes what is still buffered. Returns nullopt on success. After a failed write, it corrects
+  /// the count of written records and returns the errno.
   [[nodiscard]] std::optional<int> finish();
 
  private:

@@ -12,7 +12,8 @@ namespace spool {
 /// dead letters are open, and before the first record.
 class ProgramSink final : public ReplaySink {
  public:
-  /// `copied_ids` watches schema IDs, and is null unless the target has another schema registry.
+  /// `copied_ids` warns of a schema ID that means something else in the target's schema registry.
+  /// It is null unless the two sides have different registries.
   ProgramSink(ProgramDriver& program, ReplaySources& sources, ReplayDeadLetters& dead_letters,
               schema::CopiedIds* copied_ids, const Printer& printer, const ReplayOptions& options,
               const EngineContext& engine)
@@ -24,13 +25,13 @@ class ProgramSink final : public ReplaySink {
         engine_(engine),
         text_(printer, options.read) {}
 
-  /// Starts the driver, and tells it each source's target and whether results keep their partition.
-  /// That may store results that an interrupted run has left.
+  /// Starts the driver, and tells it the target of each source and whether results keep their
+  /// partition number. Starting may store results that an interrupted run has left.
   [[nodiscard]] Result<void> start();
-  /// Gives the record to the driver, unless a broker refused it in an earlier attempt, which makes
-  /// it a dead letter. It returns true or an error, such as the program's failure.
+  /// Gives the record to the driver. A record that a broker refused in an earlier attempt becomes a
+  /// dead letter instead. Returns true or an error, such as the program's failure.
   Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
-  /// Gives the bad record to the driver, which makes it a dead letter in its turn.
+  /// Gives the bad record to the driver, which makes it a dead letter in input order.
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override {
     return feed(source, source.record(), &bad);
   }

@@ -1,11 +1,14 @@
 #pragma once
-/// Supports the provisional markers with which `replay --verbatim --groups` ends the transactions
-/// that are open at the end of its copy, so that consumers of the copy can read past them. Such a
-/// marker commits its transaction if the source has decided to commit it, and otherwise aborts it.
+/// Helps `replay --verbatim --groups` end the transactions that are still open where its copy ends,
+/// so that consumers of the copy can read past them. The replay ends each with a provisional
+/// marker, which is a marker that the source does not have at that offset. The marker commits the
+/// transaction if the source has decided to commit it, and otherwise aborts it.
 ///
 /// The markers take offsets that belong to the source's next records, so the next run removes them
-/// before it continues. VerbatimRun writes them, and VerbatimCopy removes them. That class also
-/// writes such markers before a gap in the source, where they stay.
+/// before it continues. VerbatimRun writes them, and VerbatimCopy removes them.
+///
+/// Provisional markers stay in one case: when the source has deleted records before they were
+/// copied. The real markers may be among those records.
 
 #include <map>
 
@@ -21,8 +24,8 @@ inline constexpr std::int32_t kProvisionalEpoch = -2;
 /// Returns the partition's log end offset without the provisional markers at its end.
 [[nodiscard]] Result<Offset> end_of_copied(const LogEnv& env, const PartitionPlace& place,
                                            const PartitionView& view);
-/// Truncates the partition to `end`, and keeps no copy of what it removes. It does nothing if the
-/// partition ends there.
+/// Truncates the partition to `end`, the result of end_of_copied(), and keeps no copy of what is
+/// removed. Does nothing if the partition already ends there.
 [[nodiscard]] Result<void> remove_provisional_markers(const LogEnv& env, Appender& appender,
                                                       Offset end);
 
@@ -33,9 +36,9 @@ struct TransactionOutcomes {
   std::map<std::int64_t, bool> committed;
   bool complete = true;  ///< If false, a transaction that is absent may have been committed.
 };
-/// Reads the source from `from` on for the markers of the `open` transactions, which are of one
-/// partition and at least one. Asks the coordinators about those without a marker, for up to 2
-/// seconds.
+/// Finds out how the source has ended the `open` transactions, which must be at least one and all
+/// of one partition. Searches the source's log for their markers, starting at `from`. For those
+/// without a marker, it asks the coordinators for up to 2 seconds.
 [[nodiscard]] Result<TransactionOutcomes> find_outcomes(Consumer& consumer, Admin& admin,
                                                         const TopicInfo& topic, Offset from,
                                                         const std::vector<OpenTransaction>& open);

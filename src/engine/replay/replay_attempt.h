@@ -3,8 +3,8 @@
 /// letters in the order that resuming needs. It then copies with a VerbatimRun for --verbatim, or
 /// else with a ReplayLoop, commits the offsets of --groups, and saves the last checkpoint.
 ///
-/// An outage or a change of the topics ends the attempt. The command's Restarts may then start
-/// another, which resumes from the checkpoint.
+/// An outage or a change of the topics ends the attempt. The command may then start another
+/// attempt, which resumes from the checkpoint. The Restarts class decides whether it does.
 
 #include <memory>
 #include <optional>
@@ -26,9 +26,9 @@ class ReplayAttempt {
   struct Destination {
     Backend& backend;
     Producer& producer;
-    /// If set, it gets the records and feeds the producer.
+    /// If set, the records go through this program, and its results go to the producer.
     ProgramDriver* program = nullptr;
-    /// It is set if the two sides have different registries.
+    /// This checks copied schema IDs. It is set if the two sides have different schema registries.
     schema::CopiedIds* copied_ids = nullptr;
   };
   ReplayAttempt(ReplaySources& sources, RecordDecoder& decoder, const Destination& to,
@@ -41,7 +41,7 @@ class ReplayAttempt {
         engine_(engine) {}
 
   struct Outcome {
-    /// A signal may add Errc::kCancelled; --timeout adds nothing.
+    /// A signal may add an Errc::kCancelled error. Reaching --timeout adds no error.
     std::vector<Error> errors;
     bool complete = false;  ///< All that was asked for is stored.
   };
@@ -78,14 +78,14 @@ class ReplayAttempt {
   Restarts& restarts_;
   const ReplayOptions& options_;
   const EngineContext& engine_;
-  /// It is null if there is no resume file. The command makes a temporary one for -f, --groups and
-  /// --dead-letter, except in a verbatim copy or a dry run.
+  /// It is null if there is no resume file. Without --resume, the command makes a temporary file
+  /// for --follow, --groups or --dead-letter, except in a verbatim copy or a dry run.
   ResumeFile* const file_ = to_.producer.resume_file();
   ReplayTargets targets_{to_.backend, to_.producer, sources_, options_, engine_};
   ReplayCheckpoints checkpoints_{sources_, targets_, to_.program, restarts_, options_.read};
   ReplayDeadLetters dead_letters_{checkpoints_, sources_.tally(), restarts_, options_.read.group,
                                   *engine_.counters};
-  /// This needs a resume file, and no program or --verbatim.
+  /// It is set if there is a resume file, and neither a program nor --verbatim.
   std::optional<OffsetSyncStore> offset_syncs_;
   std::unique_ptr<GroupOffsetSync> groups_;  ///< It is set with --groups.
   std::unique_ptr<ReplaySink> sink_;

@@ -2,9 +2,12 @@
 /// Decides when a replay with a target saves its progress, and saves it. The replay's loop polls
 /// it, and the sinks call save() when they need a checkpoint at once.
 ///
-/// A checkpoint has four steps, whose order matters. Held dead letters are stored. A source
-/// directory is synced, so that a power failure cannot reuse offsets that count as copied. The
-/// target makes the records durable. Only then are the source positions saved.
+/// A checkpoint has four steps, whose order matters:
+///   1. The dead letters that are held in memory are stored.
+///   2. A source directory is synced, so that offsets that count as copied are not reused after a
+///      power failure.
+///   3. The target makes the records durable.
+///   4. The source positions are saved.
 
 #include "engine/programs/program_driver.h"
 #include "engine/replay/replay_sink.h"
@@ -32,31 +35,37 @@ class ReplayCheckpoints final : public ReplayFlusher {
   /// Returns the program if there is one, and otherwise the producer.
   [[nodiscard]] Downstream& downstream() const { return downstream_; }
 
+  /// Sends partially filled batches, without saving a checkpoint.
   Result<bool> flush() override;
-  /// Updates the progress meter, polls the program, and saves a checkpoint if the sources have
-  /// advanced and the CommitPolicy says that it is due. Like flush(), it never returns false.
+  /// Updates the progress meter and polls the program. Saves a checkpoint if the sources have
+  /// advanced and the CommitPolicy, which times checkpoints, says that one is due. Like flush(), it
+  /// never returns false.
   Result<bool> poll(bool caught_up) override;
   void prepare_wait(WaitSet& wait, bool caught_up) override;
+  /// Returns whether the attempt must end because a target has gained partitions.
   bool must_reopen() override { return targets_.must_reopen(); }
 
-  /// Tells the CommitPolicy what kind of input is arriving. With -f, it is called at the first
-  /// record of each partition's turn.
+  /// Tells the CommitPolicy whether the input is transactional and has several partitions. With
+  /// --follow, call it at the first record of each partition's turn.
   void on_input(const ReplaySource& source);
   /// Returns whether records go straight to a cluster, where a transaction hides them until the
   /// checkpoint. It is false for a directory, and with a program.
   [[nodiscard]] bool holds_transaction() const {
     return program_ == nullptr && !saves_in_background_;
   }
-  /// Waits for the checkpoint that is being saved in the background, and returns its error. Unless
-  /// `now` is set, it does so only once the sources have been idle for 500 ms after it.
+  /// Waits for the checkpoint that is being saved in the background, and returns its error. If
+  /// `now` is false, it waits only if that checkpoint is at least 500 ms old and no source has
+  /// advanced since.
   [[nodiscard]] Result<void> resolve_checkpoint(bool now);
-  /// Sleeps until --linger or `most_ms` has passed since the last checkpoint, or a signal comes.
+  /// Sleeps until the time of --linger has passed since the last checkpoint, or `most_ms` if that
+  /// is shorter. A signal ends the sleep.
   void linger(std::int64_t most_ms) const;
   /// Returns whether any checkpoint since the last call covered newly sent records.
   [[nodiscard]] bool take_stored_some() { return std::exchange(stored_some_, false); }
   /// Returns the CommitPolicy's time between checkpoints.
   [[nodiscard]] std::int64_t interval_ms() const { return policy_.interval_ms(); }
-  /// No wait is shorter, because a checkpoint that is due may have to wait for the last one's sync.
+  /// This is the shortest timeout of a wait. It prevents a busy loop while a due checkpoint waits
+  /// for the previous checkpoint's sync.
   static constexpr std::int64_t kBusyPollMs = 5;
 
  private:

@@ -3,9 +3,9 @@
 /// ReplayCheckpoints has the dead letters stored as the first step of each checkpoint.
 ///
 /// The dead-letter topic is in the source's directory or cluster, and the checkpoint belongs to the
-/// target, so no transaction can cover both. Dead letters are therefore held in memory until just
-/// before the checkpoint that passes their records. A kill between the two steps repeats them, and
-/// the next run warns of that.
+/// target, so no transaction can cover both. A dead letter is therefore held in memory, and stored
+/// just before the checkpoint that moves past its record. If the process is killed between those
+/// two steps, the next run repeats the dead letter and warns of that.
 
 #include <memory>
 #include <vector>
@@ -32,7 +32,8 @@ class ReplayDeadLetters {
         options_(options),
         counters_(counters) {}
 
-  /// Opens or creates the dead-letter topic, if --dead-letter is given, and joins the checkpoints.
+  /// Opens or creates the dead-letter topic, and makes each checkpoint store the held dead letters
+  /// first. Without --dead-letter it opens nothing.
   [[nodiscard]] Result<void> open(const SourceTopics& from, const EngineContext& engine);
   /// This and topic() return null without --dead-letter.
   [[nodiscard]] Producer* producer() const { return producer_.get(); }
@@ -45,9 +46,9 @@ class ReplayDeadLetters {
     const auto found = restarts_.refusals.find({source.number, source.record().offset});
     return found == restarts_.refusals.end() ? nullptr : &found->second;
   }
-  /// Holds the source's current record as a dead letter, unless an earlier attempt has stored it.
-  /// Saves a checkpoint at once if a broker refused the record, or if 4 MiB are held. If the
-  /// options make no dead letter of this kind of fault, it returns the record's error instead.
+  /// Holds the source's current record as a dead letter, unless an earlier attempt has stored that
+  /// dead letter. Saves a checkpoint at once if a broker refused the record, or if 4 MiB are held.
+  /// Returns the record's error instead if the options do not allow a dead letter for `bad.fault`.
   [[nodiscard]] Result<void> add(ReplaySource& source, const BadRecord& bad);
   /// Returns whether storing dead letters has failed, after which every checkpoint fails.
   [[nodiscard]] bool failed() const { return !status_; }
@@ -78,8 +79,9 @@ class ReplayDeadLetters {
   std::vector<Held> held_;
   std::size_t held_bytes_ = 0;
   Result<void> status_;  ///< This keeps the error of storing.
-  /// This is a lower bound of dead_letters_end(), which checkpoints save so that a restore of the
-  /// source can be noticed. It is unset without --resume.
+  /// This is a lower bound of the sum of the dead-letter topic's log end offsets. Checkpoints save
+  /// it, so that dead letters lost in a restore of the source are noticed. It is unset without
+  /// --resume.
   std::optional<std::uint64_t> end_;
   /// This is the record counters' total of dead letters that `end_` includes.
   std::int64_t counted_ = 0;

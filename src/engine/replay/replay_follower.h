@@ -1,8 +1,11 @@
 #pragma once
-/// Does what `replay -f` adds to a replay. In a round, each partition with new records gets a turn
-/// of about 1 MiB, so that none starves. After each round the replay saves a checkpoint if one is
-/// due, commits the offsets of --groups, checks for changed topics, and waits if it has caught up.
-/// ReplayLoop::follow() drives it; VerbatimRun uses only end_round() and wait().
+/// Schedules the work of `replay --follow`, in rounds. In a round, each partition with new records
+/// gets a turn of about 1 MiB, so that none starves. After each round the replay saves a checkpoint
+/// if one is due, commits the offsets of --groups, and checks for changed topics. It then waits if
+/// no record is left to read.
+///
+/// ReplayLoop::follow() calls next_in_turn() until the round ends, then end_round(), and then
+/// wait() if need be. VerbatimRun reads by itself, and leaves out next_in_turn().
 
 #include <functional>
 #include <list>
@@ -23,19 +26,19 @@ class ReplayFollower {
         options_(options),
         timeout_ms_(timeout_ms) {}
 
-  /// It is set with --groups. It is called at most once a second, when everything that was replayed
-  /// is in a durable checkpoint.
+  /// This commits the offsets of --groups, and is unset without that option. end_round() calls it
+  /// at most once a second, when everything that was replayed is in a durable checkpoint.
   std::function<Result<void>()> move_groups;
   /// If set, `move_groups` is put off until this returns true.
   std::function<bool()> groups_ready;
   [[nodiscard]] bool groups_due() const { return move_groups && steady_ms() >= next_groups_ms_; }
 
-  /// Returns the source that stands at the next record, or null at the end of a round. The call
-  /// after that begins the next round. A deleted topic ends the round, as
-  /// ReplaySources::drop_deleted() describes.
+  /// Reads the next record and returns its source, or null at the end of a round. The call after
+  /// that begins the next round. A deleted topic is an error, unless the replay can go on without
+  /// the topic. In that case the round ends, and end_round() returns false.
   [[nodiscard]] Result<PartitionReader*> next_in_turn();
   /// Does the work between two rounds. `caught_up` says that no record is waiting. Returns false if
-  /// the attempt must end because SourceTopics::outdated is set.
+  /// the attempt must end because topics or partitions have changed.
   [[nodiscard]] Result<bool> end_round(bool caught_up);
   /// Waits for records, for the events in `set`, or for the next timed work. Returns false after a
   /// signal, or if no record was replayed for the time of --timeout.

@@ -1,8 +1,9 @@
 #pragma once
-/// The loop of every `replay` without --verbatim. It reads the next record of the sources, applies
-/// the filters, waits until the record is due at --speed, and gives it to a ReplaySink. It polls
-/// the ReplayFlusher before each wait, and otherwise at least every 256 records. ReplayAttempt runs
-/// it if there is a target, and the command does for printing.
+/// Runs the loop of every `replay` without --verbatim. It reads the next record of the sources,
+/// applies the filters, waits until the record is due at --speed, and gives the record to a
+/// ReplaySink. For periodic work such as checkpoints, it polls a ReplayFlusher before each wait,
+/// and otherwise at least every 256 records. ReplayAttempt runs the loop if there is a target.
+/// Otherwise the command runs it directly, to print the records.
 
 #include <list>
 #include <optional>
@@ -14,8 +15,8 @@
 namespace spool {
 
 /// This class is for one thread, and borrows its arguments. The sources must be open. Call either
-/// run() or follow(), once. They return true if all that was asked for is replayed, or -c is
-/// reached. They return false after a signal or --timeout, if the output is closed, or if another
+/// run() or follow(), once. Both return true if all that was asked for is replayed, or --count is
+/// reached. Both return false after a signal or --timeout, if the output is closed, or if another
 /// attempt must follow. The caller saves the last checkpoint.
 class ReplayLoop {
  public:
@@ -30,17 +31,17 @@ class ReplayLoop {
         pacer_(options.speed),
         records_left_(options.read.count) {}
 
-  /// Deducts the records that earlier runs have stored from the limit of -c.
+  /// Deducts the records that earlier runs have stored from the limit of --count.
   void count_stored(std::int64_t records) {
     if (records_left_) *records_left_ -= records;
   }
-  /// Tells the user how long a paced replay will take, if that is 5 seconds or more.
+  /// Tells the user how long the replay will take at --speed, if that is 5 seconds or more.
   void announce_pace(const Reporter& reporter);
 
   /// Replays each source to the end of its range. If `merged`, records come in the order of their
   /// timestamps; otherwise one partition follows the other. Fails if a topic was deleted meanwhile.
   [[nodiscard]] Result<bool> run(bool merged);
-  /// Replays with -f, in the order of the follower's turns.
+  /// Replays with --follow. The follower chooses which partition is read next.
   [[nodiscard]] Result<bool> follow(ReplayFollower& follower);
 
  private:
@@ -49,7 +50,7 @@ class ReplayLoop {
   [[nodiscard]] bool count_reached() const { return records_left_ && *records_left_ <= 0; }
   void count_record() {
     ++sources_.tally().records;
-    if (records_left_) --*records_left_;  ///< This is what remains of -c, if that is given.
+    if (records_left_) --*records_left_;
   }
   [[nodiscard]] bool must_stop() {
     return pending_signal() != 0 || (std::exchange(has_polled_, false) && flusher_.must_reopen());
@@ -72,6 +73,7 @@ class ReplayLoop {
   const ReplayOptions& options_;
   const EngineContext& engine_;
   Pacer pacer_;
+  /// This is what remains of --count, if that is given.
   std::optional<std::int64_t> records_left_;
   /// This is the current source of an unmerged run().
   std::list<ReplaySource>::iterator turn_ = sources_.begin();

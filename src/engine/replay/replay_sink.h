@@ -1,8 +1,8 @@
 #pragma once
-/// The interfaces to which ReplayLoop writes. A ReplaySink receives the records: PrintSink prints
-/// them, CopySink sends them to the target, and ProgramSink gives them to a program. A
-/// ReplayFlusher does the periodic work: it is the PrintSink when printing, and otherwise
-/// ReplayCheckpoints.
+/// Declares the two interfaces that ReplayLoop calls. A ReplaySink receives the records: PrintSink
+/// prints them, CopySink sends them to the target, and ProgramSink gives them to a program. A
+/// ReplayFlusher does the periodic work. PrintSink implements it for printing, and
+/// ReplayCheckpoints for a replay with a target.
 
 #include <array>
 #include <string>
@@ -13,20 +13,21 @@
 
 namespace spool {
 
-/// This class receives the selected records. Each call is about the current record of `source`,
-/// which the record counters have as read; the sink sees to it that its outcome is counted. An
-/// error ends the attempt.
+/// This class receives the selected records. Each call is about the current record of `source`.
+/// RecordCounters has already counted that record as read, and the sink must have its outcome
+/// counted, for example as written. An error ends the attempt.
 class ReplaySink {
  public:
   virtual ~ReplaySink() = default;
 
   /// Returns true if an interrupted run has already dealt with the record. The loop then neither
-  /// waits for the record's time nor counts it for -c.
+  /// waits until the record is due at --speed nor counts it for --count.
   [[nodiscard]] virtual Result<bool> skip_if_stored(ReplaySource& /*source*/) { return false; }
   /// Writes a record for which skip_if_stored() returned false. `decoded` is the record after
   /// schema decoding. Returns false if the output is closed.
   [[nodiscard]] virtual Result<bool> accept(ReplaySource& source, const RecordView& decoded) = 0;
-  /// Handles a record that is to become a dead letter. It is called in place of the other two.
+  /// Handles a record that is to become a dead letter. The loop calls it in place of
+  /// skip_if_stored() and accept().
   [[nodiscard]] virtual Result<void> reject(ReplaySource& source, const BadRecord& bad) = 0;
 };
 

@@ -32,7 +32,8 @@ struct SourceTopics {
   bool outdated = false;
   /// This holds the error of each topic that a verbatim copy leaves out.
   std::map<std::string, Error> refused = {};
-  /// This holds errors that do not stop a verbatim copy, but make it fail at its end.
+  /// This holds errors that do not stop a verbatim copy, but make it fail at its end. An example is
+  /// that the source deleted records before they were copied.
   std::vector<Error> deferred_errors = {};
 };
 
@@ -46,11 +47,11 @@ struct ReplaySource : PartitionReader {
 
   const TopicInfo* info = nullptr;
   std::size_t index = 0;  ///< This is its position in ReplaySources.
-  /// This identifies it in the resume file and in origins; -1 if unused.
+  /// This number identifies the source in the resume file and in origins; -1 means none.
   std::int32_t number = -1;
   bool resumed = false;       ///< It continues at the resume file's position.
   Offset* counted = nullptr;  ///< This points to its entry in ReplayTally::counted.
-  /// This identifies a record of the last batch that was replayed.
+  /// This is a record of the last replayed batch. A rerun checks that the source still has it.
   std::optional<Witness> last;
   Offset done;    ///< Everything below this is sent or left out.
   Offset synced;  ///< Everything below this is durable in the source.
@@ -63,7 +64,7 @@ struct ReplaySource : PartitionReader {
   [[nodiscard]] PartitionId target_partition() const {
     return rule->choose(at().partition, record().offset, record().key);
   }
-  /// Returns whether a record may be waiting, with -f.
+  /// Returns whether a record may be waiting, with --follow.
   [[nodiscard]] bool has_news() const { return !finished && fetcher->ready; }
   /// Returns the error with this partition's name and the offset in front.
   [[nodiscard]] Error at_offset(Offset offset, const Error& error) const;
@@ -73,42 +74,45 @@ struct ReplaySource : PartitionReader {
 struct ReplayTally {
   std::int64_t records = 0;  ///< This counts the replayed records.
   std::int64_t bytes = 0;    ///< This counts the bytes given to the target or the program.
-  /// This holds the ranges that the options selected when the source was first reached, so that an
-  /// outage does not move a relative range such as -n, or -o end with -f.
+  /// This holds the offset ranges that the options selected when the source was first reached.
+  /// Later attempts reuse them, so that an outage does not move a relative range such as --tail 10,
+  /// or `--offset end` with --follow.
   std::map<TopicPartition, LogRange> first_ranges = {};
-  /// This tells RecordDecoder::select() how far each partition was counted, so that a later attempt
-  /// counts no record twice.
+  /// This holds the offset up to which each partition's records were counted as read, so that a
+  /// later attempt counts no record twice.
   std::map<TopicPartition, Offset> counted = {};
   /// This identifies a record by its source's number, its offset and its checksum.
   using RecordId = std::tuple<std::int32_t, Offset, std::uint64_t>;
-  /// This holds the records whose dead letters are stored, but which come again if the checkpoint
-  /// fails.
+  /// This holds the records whose dead letters are stored. If the checkpoint fails, the next
+  /// attempt reads these records again, and must not store their dead letters twice.
   std::set<RecordId> stored_dead_letters = {};
-  /// An attempt has begun to copy, so later partitions are read from their start.
+  /// An attempt has begun to copy, so partitions that appear later are read from their start.
   bool begun = false;
   bool timed_out = false;  ///< The replay ended because of --timeout.
 };
 
-/// This class is for one thread, and borrows its arguments. Call open() first. The sources never
-/// move in memory.
+/// This class is for one thread, and borrows its arguments. Call open() first. Then record progress
+/// with advance_past_record() and advance_to(), and call prepare_checkpoint() before each
+/// checkpoint. The sources never move in memory.
 class ReplaySources {
  public:
   ReplaySources(SourceTopics& from, const ConsumeOptions& options, ReplayTally& tally,
                 ProgressMeter& meter)
       : from_(from), consumer_(*from.consumer), options_(options), tally_(tally), meter_(meter) {}
 
-  /// Creates the sources and finds the start of each: the position in `file` if it has one, and
-  /// otherwise the one that the options give. A partition that has appeared since a replay with -f
-  /// first ran is read from its beginning.
+  /// Creates the sources and finds the start of each. The start is the position saved in `file`, or
+  /// else the position that the options give. A partition that has appeared since a replay with
+  /// --follow first ran is read from its beginning.
   ///
-  /// Fails if the file belongs to another --during. It also fails if a source no longer has what
-  /// was copied from it, unless --resend-doubtful or --skip-doubtful says what to do.
+  /// Fails if the file was saved with another time range of --during. Also fails if a source has
+  /// lost records that were copied, unless --resend-doubtful or --skip-doubtful says what to do.
   ///
-  /// `file` may be null. The sources then get numbers only if `numbered` is set, because a target
-  /// directory would give each number batches of its own.
+  /// `file` may be null. ReplaySource::number is then set only if `numbered` is true. Pass false
+  /// for a target directory, which would write separate batches for each number.
   [[nodiscard]] Result<void> open(ResumeFile* file, bool numbered);
-  /// Records in the resume file the restores of the source that open() has checked the positions
-  /// against. Call it once the starts are saved. Returns true if there were any.
+  /// Notes in the resume file that open() has dealt with the source's restores from a backup, so
+  /// that later runs ignore those restores. Call it once the start positions are saved. Returns
+  /// true if any restore was new to the file, which then needs another checkpoint.
   [[nodiscard]] bool remember_restores_seen();
 
   [[nodiscard]] auto begin() { return sources_.begin(); }
@@ -137,8 +141,8 @@ class ReplaySources {
   [[nodiscard]] bool changed() const { return changed_; }
   void set_changed() { changed_ = true; }
   /// Syncs a source directory up to each ReplaySource::done. Otherwise a power failure could remove
-  /// copied records, and new records with their offsets would be skipped. It does nothing for a
-  /// cluster, or with neither -f nor a resume file. A deleted topic is no error.
+  /// copied records, and new records with their offsets would be skipped. Does nothing for a
+  /// cluster, or if there is neither --follow nor a resume file. A deleted topic is no error.
   [[nodiscard]] Result<void> sync();
   /// Returns whether the last sync() failed. No checkpoint is saved until one succeeds.
   [[nodiscard]] bool sync_failed() const { return sync_failed_; }
@@ -147,10 +151,11 @@ class ReplaySources {
 
   /// Refreshes the log start and end offsets of all sources.
   [[nodiscard]] Result<void> load_ends();
-  /// Sets SourceTopics::outdated if topics were added, deleted or restored. It is for -f.
+  /// Sets SourceTopics::outdated if topics were added, deleted or restored. Call it with --follow.
   [[nodiscard]] Result<void> check_for_changes();
-  /// Handles the deletion of a source topic. Fails unless the TopicFinder can go on without it.
-  /// Otherwise it reports the unread records as lost, and sets SourceTopics::outdated.
+  /// Handles the deletion of a source topic. The replay can go on with --retry, or with --follow if
+  /// only --include selected the topic. This then reports the unread records as lost, and sets
+  /// SourceTopics::outdated. Otherwise it fails.
   [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
 
   [[nodiscard]] bool shows_progress() const { return meter_.enabled(); }
@@ -162,10 +167,11 @@ class ReplaySources {
  private:
   /// This groups the sources by what decides their start.
   struct Starts {
-    std::vector<PartitionReader*> positioned;  ///< These start where -o or --from says.
+    std::vector<PartitionReader*> positioned;  ///< These start where --offset or --from says.
     /// These are resumed, followed, or have appeared later.
     std::vector<PartitionReader*> others;
-    /// These of both lists use ReplayTally::first_ranges.
+    /// These are also in one of the lists above, but take their start from
+    /// ReplayTally::first_ranges.
     std::vector<ReplaySource*> pinned;
   };
   [[nodiscard]] Result<void> pin_time_range();
@@ -189,9 +195,11 @@ class ReplaySources {
   bool sync_failed_ = false;
 };
 
-/// Says how a new replay, with these topics and this ResumeOptions::identity, overlaps with the job
-/// that saved a resume file. A job that has stored nothing, or has read none of the topics, has
-/// other input. Otherwise the options that select records decide.
+/// Compares a new replay with the job that saved another resume file, to detect a duplicate job.
+/// `topics` and `identity` (ResumeOptions::identity) describe the new replay. Returns:
+/// - kOtherInput if that job has stored nothing, or has read none of the topics.
+/// - kSameOptions if it selected records with the same options, or is too old to have saved them.
+/// - kSameInput otherwise.
 [[nodiscard]] JobOverlap overlap_of_replay(const std::vector<TopicInfo>& topics,
                                            const std::vector<SavedFact>& identity,
                                            const ResumeState& saved);

@@ -31,20 +31,24 @@ class ReplayTargets {
         options_(options),
         engine_(engine) {}
 
-  /// Finds or creates each target, and sets ReplaySource::target and ReplaySource::rule. A target
-  /// that has kept the partition numbers so far gets the partitions that its source has gained.
-  /// Fails with Errc::kNotFound if a partition to keep is missing, and with Errc::kUsage if
-  /// --groups meets a target that is repartitioned.
+  /// Finds or creates each target, and sets ReplaySource::target and ReplaySource::rule. If records
+  /// have kept their partition numbers so far, and a source has gained partitions, they are added
+  /// to the target too. Fails with Errc::kNotFound if a record must keep a partition that the
+  /// target lacks. Fails with Errc::kUsage if --groups is given and records would be assigned by
+  /// hash.
   [[nodiscard]] Result<void> open();
-  /// Opens the partitions of a target directory ahead of a paced replay, so that their syncs do not
-  /// delay the first records. With more than 256 partitions it does nothing.
+  /// Opens the partitions of a target directory before a replay that keeps the records' timing
+  /// (--speed), so that the syncs of opening do not delay the first records. Does nothing if there
+  /// are more than 256 partitions.
   [[nodiscard]] Result<void> open_partitions(ReplayWriter& writer);
-  /// Applies lifted_limits() to a verbatim copy, so that it keeps all that its source keeps, and
-  /// returns the changed topic. Call it before appending, which applies the copy's retention.
+  /// Raises the retention and compaction limits of `copy`, a target of --verbatim, so that it keeps
+  /// all that `source` keeps. Returns the updated topic. Call it before appending, because an
+  /// append applies the copy's retention.
   [[nodiscard]] Result<TopicInfo> lift_limits(const TopicInfo& source, TopicInfo copy);
-  /// Returns whether the attempt must end so that the next can use partitions that a target has
-  /// gained, and then sets SourceTopics::outdated. Without a resume file, this attempt starts using
-  /// them instead. Call it between records.
+  /// Checks whether a target has gained partitions that only a new attempt can use. If so, it sets
+  /// SourceTopics::outdated and returns true. Call it between records. It always returns false:
+  /// - Without a resume file. This attempt then starts hashing to the new partitions itself.
+  /// - For --pipe without --follow, because one run of the user's command must get all records.
   [[nodiscard]] bool must_reopen();
 
   [[nodiscard]] Backend& backend() const { return backend_; }

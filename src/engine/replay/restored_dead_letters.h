@@ -14,10 +14,12 @@ namespace spool {
 /// Returns the sum of the topic's log end offsets, or 0 if the topic does not exist.
 [[nodiscard]] Result<std::uint64_t> dead_letters_end(Backend& source, const std::string& topic);
 
-/// Compares dead_letters_end() with the value in the resume file, if either side was restored.
-/// `topic` is the value of --dead-letter. If dead letters will be repeated, it warns. If some were
-/// lost, it fails unless an option decides: --skip-doubtful goes on without them, and
-/// --resend-doubtful makes it return true, which means that the replay must start over.
+/// Checks for lost or repeated dead letters if either side was restored, by comparing
+/// dead_letters_end() with the value in the resume file. `topic` is the value of --dead-letter.
+/// Returns whether the replay must start over.
+///
+/// If dead letters will be repeated, it warns and returns false. If some were lost, it returns true
+/// with --resend-doubtful, returns false with --skip-doubtful, and otherwise fails.
 [[nodiscard]] Result<bool> check_dead_letters(ResumeFile& file, Backend& source,
                                               const std::optional<std::string>& topic,
                                               bool is_source_restored);

@@ -1,8 +1,10 @@
 #pragma once
 /// Reads the offsets of groups together with the log ends of the source, for `replay --verbatim
-/// --groups`. The offsets are read first. So the logs up to those ends contain every result that
-/// the groups produced from records below their offsets, and a group that continues in the copy
-/// loses none. VerbatimRun commits the offsets once it has copied up to the ends.
+/// --groups`. VerbatimRun commits the offsets in the copy once it has copied up to those ends.
+///
+/// A group's application may write output to other copied topics. The offsets are read before the
+/// ends, so the logs up to the ends contain the output for every record below the offsets. A group
+/// that continues in the copy therefore loses no output.
 
 #include <map>
 #include <optional>
@@ -20,20 +22,23 @@ using GroupOffsets = std::map<std::string, std::optional<GroupRecord>>;
 struct SourceSnapshot {
   GroupOffsets groups;
   PartitionOffsets ends;  ///< This holds the high watermarks.
-  /// No transaction or offset was committed while the snapshot was read. So the logs have no
-  /// results beyond the offsets, and every transaction that is open at the ends was undecided.
+  /// True if no transaction or offset was committed while the snapshot was read. The logs then have
+  /// no output for records beyond the offsets, and every transaction that is open at `ends` was
+  /// undecided.
   bool exact = false;
 };
 
 [[nodiscard]] Result<GroupOffsets> read_group_offsets(Admin& admin,
                                                       const std::vector<std::string>& groups);
-/// Returns the groups of `before` that have other offsets in `after`, which must list them all.
+/// Returns the groups whose offsets have changed from `before` to `after`. `after` must list every
+/// group of `before`.
 [[nodiscard]] std::vector<std::string> moved_groups(const GroupOffsets& before,
                                                     const GroupOffsets& after);
 
-/// Reads a snapshot, and refreshes the offsets of the fetchers. It can only be exact if the
-/// source's `directory` is given and is not part of a cluster. The function then pauses the
-/// directory's writers, and tries for up to a second before it returns an inexact snapshot.
+/// Reads a snapshot of the partitions of `fetchers`, and refreshes the fetchers' offsets. An exact
+/// snapshot needs the source's `directory`, which may be null, and which must not belong to a
+/// cluster. With such a directory, the function pauses the writers and tries for up to a second. If
+/// no try is exact, it returns an inexact snapshot.
 [[nodiscard]] Result<SourceSnapshot> read_source_snapshot(Admin& admin,
                                                           const std::vector<std::string>& groups,
                                                           Consumer& consumer,

@@ -2,13 +2,18 @@
 /// Runs `replay --verbatim`, which copies batches unchanged and at their own offsets to a
 /// directory. ReplayAttempt calls it, and it uses VerbatimCopy for each partition.
 ///
-/// A round copies every partition up to an end that was read beforehand. With -f, rounds repeat.
-/// Without it there is one, unless compaction may have removed a key whose newer value lies beyond
-/// that end; then up to three more follow. An error in one of several topics leaves only that topic
-/// out (SourceTopics::refused). A copy continues past a gap only if it has the source's topic ID.
+/// A round copies every partition up to an end offset that was read beforehand. With --follow,
+/// rounds repeat. Otherwise one round is normally enough. But compaction may meanwhile remove a
+/// record whose newer value lies beyond that end, and then up to three more rounds follow.
 ///
-/// With --groups, the offsets of a SourceSnapshot are committed only once the copy has all results
-/// that they cover, and transactions that are open at the end get provisional markers.
+/// An error in one of several topics leaves only that topic out (SourceTopics::refused). If the
+/// source has deleted records before they were copied, the copy continues after that gap only if it
+/// has the source's topic ID.
+///
+/// With --groups, a SourceSnapshot holds the groups' offsets and the log ends of that moment. A
+/// group's offsets are committed only once the copy has the output that the group wrote for the
+/// records below them. Transactions that are open at the end of the copy get provisional markers,
+/// which the next run removes.
 
 #include <optional>
 #include <vector>
@@ -29,13 +34,15 @@ class VerbatimRun {
   VerbatimRun(ReplaySources& sources, ReplayTargets& targets, ReplayCheckpoints& checkpoints,
               GroupOffsetSync* groups, const ReplayOptions& options, RecordCounters& counters);
 
-  /// Copies, and returns whether all is copied. That is false after a signal, and always with -f.
+  /// Runs the rounds, and returns whether all is copied. Returns false after a signal, and always
+  /// with --follow.
   [[nodiscard]] Result<bool> run(ReplayFollower& follower);
   /// Returns whether a snapshot is waiting for move_groups().
   [[nodiscard]] bool has_offsets() const { return snapshot_.has_value(); }
   /// Commits the snapshot's offsets in the copy. Everything below ReplaySource::done must be in a
-  /// durable checkpoint. A group whose results may be missing from the copy is left out with a
-  /// warning. With -f, the snapshot waits while a transaction from before its ends is open.
+  /// durable checkpoint. A group whose output may be missing from the copy is left out with a
+  /// warning. With --follow, nothing is committed while the copy has an open transaction that began
+  /// before the snapshot's log ends. The snapshot is then kept for a later call.
   [[nodiscard]] Result<void> move_groups();
 
  private:
@@ -73,7 +80,7 @@ class VerbatimRun {
   std::vector<Copied> copied_;       ///< It is indexed by ReplaySource::index.
   /// The tally already includes this many records of `copy_`.
   std::int64_t counted_records_ = 0;
-  std::int64_t counted_bytes_ = 0;  ///< It includes this many bytes of `writer_`.
+  std::int64_t counted_bytes_ = 0;  ///< The tally already includes this many bytes of `writer_`.
   /// This holds the offsets that are to be committed next.
   std::optional<SourceSnapshot> snapshot_;
   bool committed_late_ = false;  ///< A provisional marker has committed a transaction.

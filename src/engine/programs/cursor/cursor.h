@@ -1,11 +1,14 @@
 #pragma once
-/// The position of `spool produce --cursor-from PATH` in the output of the user's command, and the
-/// checks of each run of that command. CursorCommand saves the position and starts the runs.
+/// Tracks the cursor of `spool produce --cursor-from PATH`, and checks each run of the user's
+/// command. The cursor is a value such as an ID or a time, which tells the command where to
+/// continue. CursorCommand saves the cursor and starts the runs.
 ///
 /// The cursor is the value at PATH in the last record that has one. It is not the greatest value:
-/// hashes and page tokens have no order, and the greatest would hide a missing ORDER BY. The
-/// records since the cursor last changed are its ties. The next run may repeat them, as a query
-/// with >= does, and each saved tie then drops one equal record.
+/// hashes and page tokens have no order, and the greatest would hide a missing ORDER BY.
+///
+/// The records since the cursor last changed are its ties. After records with the values 4, 5 and
+/// 5, the cursor is 5 and has two ties. The next run may print the ties again, as a query with >=
+/// does. Each saved tie then causes one equal record to be dropped.
 
 #include <cstdint>
 #include <optional>
@@ -19,15 +22,15 @@
 
 namespace spool {
 
-/// Holds the cursor as the notes of a checkpoint have it; spool-formats(5) has their text.
+/// Holds the cursor as it is saved in the notes of a checkpoint.
 struct SavedCursor {
   std::string path = {};  ///< The PATH of --cursor-from; it is empty after --set-cursor.
   std::string value = {};
   /// The first new value of the last run that moved the cursor. A run that returns to it has
   /// started over.
   std::string first = {};
-  /// The most records with values in any run that had several new values. It serves as a guess at
-  /// the command's page size.
+  /// A guess at the command's page size: the most records with a value at PATH that one run has
+  /// printed. Only runs with several new values count.
   std::int64_t longest = 0;
   /// The hashes of the ties, in the order of the records, or nullopt if there were over 100,000.
   std::optional<std::vector<std::uint64_t>> ties = std::vector<std::uint64_t>();
@@ -51,30 +54,37 @@ class CursorRun {
   /// Moves the cursor to the record's value, if it has one. Returns false if the record repeats a
   /// saved tie, and so must be dropped. Sets `bad` if the query fails on the record.
   ///
-  /// Fails if the cursor goes back: to a lower number, an earlier ISO time, or the saved `value` or
-  /// `first`. Other text may come in any order. Also fails for a value that no environment variable
-  /// can hold, and if the run begins at a cursor whose ties were too many to save.
+  /// Fails if:
+  /// - the cursor moves to a lower number or an earlier ISO time (other text may come in any
+  ///   order);
+  /// - the cursor moves back to SavedCursor::value or SavedCursor::first;
+  /// - no environment variable can hold the value; or
+  /// - the saved ties were too many to keep, and this record comes before the cursor has moved.
   [[nodiscard]] Result<bool> admit(std::string_view json, std::optional<Error>& bad);
   /// Does the same for malformed text, which cannot move the cursor but is a tie like any record.
   [[nodiscard]] Result<bool> admit_unparsed(std::string_view text);
-  /// Is called when the last admitted record has passed the filters.
+  /// Notes that the last admitted record has passed the filters.
   void on_selected() { selected_valueless_ = selected_valueless_ || records_with_value_ == 0; }
-  /// Is called when a record is skipped or becomes a dead letter, whether or not it was admitted.
+  /// Notes that a record was skipped or dead-lettered, whether or not it was admitted.
   void on_bad_record() { has_bad_ = true; }
 
-  /// Fails if the run has new records and none has the field at PATH. Until the run `has_ended`,
-  /// that is allowed if an earlier run has moved the cursor.
+  /// Detects a wrong PATH: fails if the run has new records and none has that field. If an earlier
+  /// run has moved the cursor, PATH is known to work, so the check waits until the run `has_ended`.
   [[nodiscard]] Result<void> check(bool has_ended) const;
-  /// Warns if the command seems to skip ties, if all of its records were bad, or if it cannot get
-  /// past a page of known records. The checkpoint in `file` remembers the first of these warnings.
+  /// Warns if:
+  /// - the command seems to skip ties (once for the job, which the checkpoint in `file` remembers);
+  /// - all records of the run were bad; or
+  /// - the run seems to be a full page of saved ties, which the job cannot get past.
+  ///
+  /// `paged` says that --paged is given.
   void warn_before_commit(ResumeFile& file, bool has_ended, bool paged);
   /// Says which warnings of warn_after_commit() were given, so that a command gives each once.
   struct Warned {
     bool of_fall = false;
     bool of_future = false;
   };
-  /// Warns of values that are suspect but may be right: text that fell although it looks ordered,
-  /// and a time more than a day after `now`.
+  /// Warns of values that are suspect but may be right: a time more than a day after `now`, and a
+  /// fall. A fall is a decrease of text that looks ordered, such as from "17" to "9".
   void warn_after_commit(const Reporter& reporter, TimestampMs now, Warned& warned) const;
   /// Returns the cursor to save, which covers all admitted records.
   [[nodiscard]] const SavedCursor& state() const { return current_; }

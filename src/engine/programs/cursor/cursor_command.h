@@ -1,12 +1,15 @@
 #pragma once
-/// Runs the command of `spool produce --cursor-from`, with the cursor in $SPOOL_CURSOR: once, until
-/// the cursor stands still (--paged), or for ever (-f). CursorLoader calls it, and parses the
-/// output. Records are committed in one transaction with the cursor, which is a note in the
-/// checkpoint of the resume file, so the output need not be deterministic.
+/// Runs the command of `spool produce --cursor-from`. The cursor is a value from the last record,
+/// such as an ID, which the command gets in $SPOOL_CURSOR and continues from. The command runs
+/// once, or until the cursor stops moving (--paged), or for ever (-f). CursorLoader calls this
+/// class, and parses the output.
 ///
-/// Without --stream, the output is held until the command has succeeded, and is then one
-/// transaction. A slow or failing command therefore opens none. With --stream, records are
-/// committed as they come.
+/// The cursor is saved in the resume file's checkpoint, in one transaction with the records. So the
+/// command's output need not be deterministic.
+///
+/// Without --stream, the output is held until the command has succeeded, and is then stored in one
+/// transaction. A slow or failing command therefore keeps no transaction open. With --stream,
+/// records are committed as they come.
 
 #include <functional>
 #include <memory>
@@ -28,16 +31,16 @@ struct CursorOptions {
   std::optional<JsonQuery> query;        ///< The compiled `path`.
   std::optional<std::string> new_value;  ///< The value of --set-cursor, which runs no command.
   GroupOptions program;                  ///< The command, with its retries, timeout and --stream.
-  bool has_cells = false;                ///< The output is CSV; see CursorRun.
+  bool has_cells = false;                ///< The output is CSV, so numbers come as text.
   bool paged = false;
   bool follow = false;
   /// --linger sets the pause between runs (default 1 s), and with --stream the delay of a commit.
   std::optional<std::int64_t> linger_ms;
 };
 
-/// Outlasts the attempts of produce, and keeps the output of a run that has ended and is not
-/// committed. A broker's refusal names a record by its number, so the next attempt must get the
-/// same output again. It is for one thread.
+/// Starts the runs and commits their records. One object serves all attempts of produce, and keeps
+/// a finished run's output until it is committed. The next attempt must get the same output,
+/// because a broker's refusal names a record by its number. The class is not thread-safe.
 class CursorCommand {
  public:
   /// Borrows `options` and the engine context. Held output is stored in `scratch_dir`.
@@ -46,23 +49,27 @@ class CursorCommand {
         engine_(engine),
         launcher_(options.program, engine, std::move(scratch_dir)) {}
 
-  /// Names the parts of one attempt that make and send the records. They pass each to current().
+  /// Holds the caller's means of parsing and sending records during one attempt. `parse` must pass
+  /// each record to current().admit(), or malformed text to admit_unparsed().
   struct Sink {
     Producer& producer;
     Downstream& downstream;  ///< The producer, or the ProgramDriver of --jq in front of it.
     const FramingOptions& framing;
     std::function<void()> begin_run;  ///< It is called before the output of each run.
-    /// This sends the complete records in the buffer and removes them. Its bytes from `old` on are
-    /// new.
+    /// Sends the complete records in the buffer, and removes them. The first `old` bytes of the
+    /// buffer were there in the previous call.
     std::function<Result<void>(Buffer&, std::size_t old, bool eof)> parse;
     /// This is called after each commit, and after a run without new records. False ends the
     /// attempt.
     std::function<bool()> goes_on;
   };
   /// Runs the command until the job is done, a signal comes, --timeout passes or the Downstream
-  /// fails, and discards what is not committed by then. A failed run is retried as --exec is. Once
-  /// the retries are used up, it fails with Errc::kCancelled, or with -f warns and goes on. It also
-  /// fails as CursorRun does, and with Errc::kConflict if the saved cursor is from another PATH.
+  /// fails. Discards what is not committed by then.
+  ///
+  /// A failed run is retried as with --exec. Once the retries are used up, load() fails with
+  /// Errc::kCancelled; with -f it warns and goes on instead. It fails with Errc::kInvalid if
+  /// CursorRun rejects the output, as when the cursor goes back. It fails with Errc::kConflict if
+  /// the saved cursor is from another PATH.
   [[nodiscard]] Result<void> load(const Sink& sink);
   /// Returns the state of the present run. Call it only from the Sink's callbacks.
   [[nodiscard]] CursorRun& current() { return *run_; }

@@ -15,14 +15,15 @@ namespace spool {
 /// All producers of a command share one, on one thread.
 class DryRun {
  public:
-  /// `stored` has the targets' schemas, by which encoded keys and values are decoded again for
-  /// printing. What they cannot decode, and the records of `dead_letter_topic`, are printed as
-  /// strings. With `embeds_json` and no value schema, a value that is JSON is printed as JSON and
-  /// not as a string.
+  /// `stored` has the targets' schemas, with which encoded keys and values are decoded for
+  /// printing. Data that cannot be decoded is printed as a string, and so are the records of
+  /// `dead_letter_topic`. If `embeds_json` is set and there is no value schema, a JSON value is
+  /// printed as JSON: {"a":1} and not "{\"a\":1}".
   DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic, bool embeds_json);
 
-  /// Prints a record, which may stay buffered until flush(). Both return Errc::kCancelled if a
-  /// signal interrupts a write. If the reader of stdout has gone, the process dies of SIGPIPE.
+  /// Prints a record, which may stay buffered until flush(). print() and flush() return
+  /// Errc::kCancelled if a signal interrupts a write. If the reader of stdout has gone, the process
+  /// dies of SIGPIPE.
   [[nodiscard]] Result<void> print(const std::string& topic, const ProducerRecord& record);
   [[nodiscard]] Result<void> flush();
 

@@ -1,13 +1,13 @@
 #pragma once
-/// With `consume -g -j --exec`, a job can finish while an earlier one of its partition is still
-/// running, and cannot be committed until that has finished too. This cache keeps the output of
-/// such jobs in local files, so that after a stop or a rebalance the next run need not execute them
-/// again. RunnerSink owns the cache, and ExecRunner uses it.
+/// Saves the output of finished but uncommitted jobs in local files, so that they need not run
+/// again after a stop or a rebalance. Such jobs arise with `consume -g -j --exec`, where a job
+/// cannot be committed before the earlier jobs of its partition have finished. RunnerSink owns the
+/// cache, and ExecRunner uses it.
 ///
-/// The committed offset remains the only truth. Each process adds a random token to the metadata of
-/// its commits, and names its files by that token. A partition's next owner trusts only the file
-/// whose token is in the commit. A reset or another client's commit drops the token, and so
-/// invalidates the file. A different command, --batch or filter does so too.
+/// The committed offset decides whether a file is valid. Each process adds a random token to the
+/// metadata of its commits, and names its files by that token. A partition's next owner trusts only
+/// the file whose token is in the commit. A reset or another client's commit drops the token, and
+/// so invalidates the file. A different command, --batch or filter also invalidates it.
 
 #include <map>
 #include <memory>
@@ -22,51 +22,58 @@
 
 namespace spool {
 
-/// The Subscription calls assigned() for new partitions, which inherits the jobs of their earlier
-/// owner. The runner calls enter() before a partition's first job, reuse() before it runs a job,
-/// and keep() or leave_out() afterwards. Commits drop the jobs that they cover.
+/// When a partition is assigned, the cache takes over the jobs that its previous owner has kept.
+/// These are the inherited jobs. The runner calls enter() before a partition's first job, reuse()
+/// before it runs a job, and keep() or leave_out() afterwards. Commits drop the jobs that they
+/// cover.
 ///
 /// An `id` is that of a partition's assignment. All methods are for the runner's thread, except for
 /// committed().
 class FinishedJobCache final : private CommitObserver {
  public:
-  /// Returns null unless a command runs for a group whose backend has a folder for the files. The
-  /// cache registers with the Subscription, and must outlive the last commit.
+  /// Returns the cache, or null unless a command runs for a group whose backend has a folder for
+  /// the files. The cache observes the group's assignments and commits, and must outlive the last
+  /// commit.
   [[nodiscard]] static std::unique_ptr<FinishedJobCache> open(SinkContext& context,
                                                               ProgramOutput& output,
                                                               Backend& backend);
 
-  /// Returns whether this run keeps jobs. That needs -j 2 or more, and no --stream, --offsets-from
-  /// or commit after each job. Otherwise the cache only reports the earlier jobs that it discards.
+  /// Returns whether this run keeps jobs, which needs -j 2 or more. --stream, --offsets-from and a
+  /// commit after each job all rule it out. If false, the cache only reports the jobs of earlier
+  /// runs that it discards.
   [[nodiscard]] bool keeps() const { return keeps_; }
   /// Returns how many uncommitted jobs are kept for a partition that has been assigned.
   [[nodiscard]] std::int64_t jobs_of(const TopicPartition& at);
-  /// Warns if a partition has gone to another member, and 5 seconds later that member has not taken
-  /// over its kept jobs, as happens on another machine.
+  /// Warns if a partition's new owner has not taken over the kept jobs within 5 seconds. That
+  /// happens if the new owner is on another machine.
   void poll() { report_handovers(false); }
 
   /// Commits this process's token for those of the partitions that lack it. Returns false if it
   /// must be called again later, as during a rebalance.
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
-  /// Returns whether records that are still to be delivered may belong to an inherited job.
+  /// Returns whether records that are still to be delivered may belong to an inherited job. The
+  /// runner must then take records singly, not in blocks.
   [[nodiscard]] bool expects_records(int id);
-  /// Returns whether the partition's next record comes before the end of the last inherited job.
+  /// Returns whether the partition's next record comes before the end of the last inherited job. An
+  /// earlier run has then got past that record, so running it counts as a retry.
   [[nodiscard]] bool next_precedes_finished(int id);
-  /// Returns whether the job begins before the end of the last inherited job.
+  /// Returns whether the job begins before the end of the last inherited job, and so is a retry.
   [[nodiscard]] bool precedes_finished(const ExecJob& job);
   /// Returns whether the record at `offset` must not join this job, so that batches end where they
   /// did in the earlier run.
   [[nodiscard]] bool ends_before(const ExecJob& job, Offset offset);
 
-  // The next four are about a job's current range. Its partition must be owned and entered.
+  // The next four concern the records that the job is running now, which may be only a part of a
+  // split batch. The job's partition must be owned, and enter() must have succeeded for it.
+
   /// Returns a finished Process that holds the inherited output, or null if the job must run. If
   /// the job's input has changed, the inherited jobs from there on are discarded with a warning.
   [[nodiscard]] std::unique_ptr<Process> reuse(const ExecJob& job);
   /// Keeps the output of a command that has succeeded. It calls leave_out() instead if the output
   /// exceeds 1 MiB or cannot be written, or if an earlier job with one of its keys is not kept.
   void keep(ExecJob& job, Process& command);
-  /// Remembers that the job is not kept. It will run again unless it is committed, so later jobs
-  /// with its keys are not kept either, which preserves the order for each key.
+  /// Remembers that the job is not kept, and so will run again unless it is committed. To preserve
+  /// the order for each key, later jobs that share a key with it are not kept either.
   void leave_out(ExecJob& job);
   /// Returns whether the job is kept.
   [[nodiscard]] bool has(const ExecJob& job);

@@ -45,24 +45,24 @@ class FinishedJobFile {
   /// Counts the uncommitted jobs from that offset on in the file at the path `other`, whatever its
   /// recipe is.
   [[nodiscard]] std::int64_t jobs_in(const std::string& other, Offset from) const;
-  /// Copies the uncommitted jobs from the file at the path `from`, and returns their number. It
-  /// copies none if that file has another recipe, or has seen a commit beyond committed(), which
-  /// means that the group was moved back. It must precede add().
+  /// Copies the uncommitted jobs from the file at the path `from`, and returns their number. Call
+  /// it before add(). It copies none if that file has another `recipe`. It also copies none if that
+  /// file records a commit beyond committed(), which means that the group was moved back.
   std::size_t inherit(const std::string& from);
   /// Returns an offset at or before which all inherited jobs end.
   [[nodiscard]] Offset inherited_end() const { return inherited_end_; }
-  /// Returns whether two consecutive records belong to different jobs: one in the file ends with
-  /// the record at `previous`, or begins at `offset`.
+  /// Returns whether a job boundary lies between the consecutive records at `previous` and
+  /// `offset`: a job in the file ends with the first record, or begins with the second.
   [[nodiscard]] bool separates(Offset previous, Offset offset) const;
 
   /// Appends a job. Returns false if its output exceeds kOutputBytesMax or cannot be written.
   [[nodiscard]] bool add(const Job& job, std::string_view output);
-  /// Returns the output of an identical inherited job, once, and otherwise nullopt. If an inherited
-  /// job overlaps this one but differs or is unreadable, it and all later inherited jobs are
-  /// dropped.
+  /// Returns the output of the inherited job that equals `job`, or nullopt if there is none. Each
+  /// output is returned only once. If an inherited job overlaps `job` but differs or is unreadable,
+  /// that inherited job and all later ones are dropped.
   [[nodiscard]] std::optional<std::string> reuse(const Job& job);
-  /// Drops the jobs that begin below the committed offset `next`, and appends that offset. A file
-  /// of more than 1 MiB is rewritten instead, once half of it is obsolete.
+  /// Drops the jobs that begin below the committed offset `next`, and appends that offset to the
+  /// file. If the file exceeds 1 MiB and half of it is obsolete, rewrites the file instead.
   void on_commit(Offset next);
   /// Drops all jobs, and deletes the file.
   void clear();

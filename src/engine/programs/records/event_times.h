@@ -1,9 +1,11 @@
 #pragma once
-/// Finds the timestamps of records for --timestamp-from, in a JSON field, and for
-/// --timestamp-format, in that field or in the text of a line. The RecordShaper owns it. A line
-/// without a time, as in a stack trace, inherits the last time of its log (a file with its
-/// rotations), or else the latest time of any log. With --on-bad keyless, a record that gets no
-/// time is kept; otherwise it is bad.
+/// Finds each record's timestamp: in a JSON field with --timestamp-from, or in the text of a line
+/// with --timestamp-format alone. With both options, the format applies to the field. The
+/// RecordShaper owns the EventTimes.
+///
+/// A log here is an input file with its rotations. A line without a time, as in a stack trace,
+/// inherits the last time of its log, or else the latest time of any log. A record that still has
+/// no time is a bad record, unless --on-bad keyless keeps it.
 
 #include <map>
 #include <optional>
@@ -24,29 +26,29 @@ class EventTimes {
   EventTimes(const ShapeOptions& options, Reporter reporter)
       : options_(options), reporter_(std::move(reporter)), format_(options.timestamp_format) {}
 
-  /// This names the present record in a warning. If it is empty, the record's offset does.
+  /// Names the current record in a warning. If this function is empty, the offset is used.
   std::function<std::string()> place;
-  /// This fails for a time that the target would refuse. If it is empty, times are not checked
-  /// here.
+  /// Fails for a time that the target would refuse. If this function is empty, all times pass.
   std::function<Result<void>(TimestampMs)> check_target;
-  /// If set, a field that was a bad record up to 0.7.0 stays one, so that the records of a job that
-  /// began then keep their numbers.
+  /// Limits --timestamp-format auto to the date formats that 0.7.0 accepted in a field. A job that
+  /// began with such a version must reject the same records, so that the others keep their numbers.
   bool keeps_old_shapes = false;
   LastEventTimes logs;  ///< The last time of each log, which FileLoader saves and restores.
 
-  /// Says which log the next records are from. `modified` is its file's mtime, which completes a
-  /// time without a year; for a pipe it is unset, and the clock does that. With `is_trial`, the
-  /// records are only checked and will come again, so their times are not saved or counted.
+  /// Says which log the next records are from. `modified` is the file's mtime, which supplies the
+  /// year of a time such as "Jan 31 10:00:00". For a pipe it is unset, and the clock is used. With
+  /// `is_trial`, the records are only checked and will come again, so their times are not saved or
+  /// counted.
   void select(const std::string& log, std::optional<TimestampMs> modified, bool is_trial = false);
-  /// Returns the time near the start of `line`, or the inherited time. An empty or indented line is
-  /// not searched. Returns `fallback` for a record that is kept without any time. An error makes
-  /// the record a bad one.
+  /// Returns the time in the first 128 bytes of `line`, or else the inherited time. An empty or
+  /// indented line is not searched. If there is no time at all, it returns `fallback` with --on-bad
+  /// keyless, and otherwise fails. An error makes the record a bad one.
   [[nodiscard]] Result<TimestampMs> of_line(std::string_view line, TimestampMs fallback);
   /// Returns the time in the field of --timestamp-from. If there is none, it fails, or with
   /// --on-bad keyless returns the inherited time or else `fallback`.
   [[nodiscard]] Result<TimestampMs> of_field(const JsonInput& input, TimestampMs fallback);
-  /// Fails, which makes the record a bad one, if `check_target` refuses its final timestamp. It
-  /// never fails with --on-bad keyless, where the two functions above have replaced such a time.
+  /// Checks a record's final timestamp with `check_target`. An error makes the record a bad one.
+  /// With --on-bad keyless it never fails: of_line() and of_field() have replaced a refused time.
   [[nodiscard]] Result<void> check_storable(TimestampMs time) const;
   /// Reports the records that got a time other than their own.
   void report() const;

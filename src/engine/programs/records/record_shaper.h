@@ -36,13 +36,17 @@ class RecordShaper {
     /// --timestamp-from has failed on a tombstone, which keeps its timestamp.
     bool lacks_time = false;
   };
-  /// Changes `record` in place: it applies apply_given(), encodes the value, extracts the key and
-  /// the time from the value as it was before that, encodes the key, and appends the headers.
-  /// `record` then borrows from this object until the next call, and from `context.file`.
-  /// Errc::kInvalid and Errc::kTooLarge make it a bad record; any other error must end the command.
+  /// Changes `record` in place, in this order:
+  /// 1. It calls apply_given().
+  /// 2. It encodes the value with the schema.
+  /// 3. It extracts the key and the timestamp from the value as it was before step 2.
+  /// 4. It encodes the key, and appends the headers.
+  ///
+  /// `record` then borrows from `context.file`, and from this object until the next call.
+  /// Errc::kInvalid and Errc::kTooLarge mean a bad record; any other error must end the command.
   [[nodiscard]] Result<Shaped> apply(ProducerRecord& record, const Context& context);
-  /// Sets only the key and the timestamp that the command line gives; the key may be the name of
-  /// the `file`. Callers use it early, so that filters and --jq see them too.
+  /// Sets only the key and the timestamp that the command line gives. The options may ask for the
+  /// name of the `file` as the key. Callers use it before filters and --jq, which must see both.
   void apply_given(ProducerRecord& record, std::string_view file) const;
   /// Returns whether apply() changes nothing, so that records may bypass it.
   [[nodiscard]] bool is_identity() const { return is_identity_; }

@@ -1,9 +1,12 @@
 #pragma once
-/// Tells the user when --timestamp-format gives lines the time of an earlier line although they
-/// have their own, because they are indented or their time is too far from their start. EventTimes
-/// calls it. A stack trace may quote a time, so one such line proves nothing unless it is JSON.
-/// Otherwise they must be more than half of a log's lines, and at least 200, or 3 at the end of the
-/// command.
+/// Tells the user when --timestamp-format overlooks the times in a log. The option skips indented
+/// lines, and searches only the first 128 bytes of other lines. A line whose time is overlooked
+/// inherits the time of an earlier line. EventTimes calls this class.
+///
+/// One such line proves nothing, because a stack trace may quote a time. So the notice is due:
+/// - at once, for a JSON line;
+/// - once 200 or more such lines make up over half of a log's lines so far;
+/// - at the end of the command, if 3 or more such lines make up over half of a log's lines.
 
 #include <map>
 #include <string>
@@ -13,7 +16,8 @@
 
 namespace spool {
 
-/// Gives at most one notice. It is not thread-safe.
+/// Counts the overlooked times of each log. After the first notice it gives no other, provided that
+/// report() is called only once, and last. It is not thread-safe.
 class UnparsedTimeNotice {
  public:
   static constexpr const char* kJsonHint =
@@ -27,12 +31,12 @@ class UnparsedTimeNotice {
 
   /// Says which log the next lines are from. An empty name stands for standard input.
   void select(const std::string& log);
-  /// Counts a line of that log. Call it for every line.
+  /// Counts a line of the selected log. Call it for every line.
   void count_line() { ++log_->second.lines; }
-  /// Is called for a line that has inherited its time. If `format` occurs anywhere in the line,
-  /// this counts it, and may give the notice at once.
+  /// Checks a line that has inherited its time. If `format` matches anywhere in the line, counts an
+  /// overlooked time, and gives the notice if that is due.
   void on_inherited(std::string_view line, const TimeFormat& format);
-  /// Gives the notice, if it is due and was not given. Call it at the end of the command.
+  /// Gives the notice if it is due at the end of the command, unless on_inherited() has given it.
   void report() const;
 
  private:

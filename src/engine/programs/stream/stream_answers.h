@@ -22,22 +22,26 @@ class StreamAnswers {
 
   /// Prepares the parser of answers. Call it once the ResultTransaction has opened its target.
   [[nodiscard]] Result<void> open();
-  /// Checks that the record can be sent as one line; with -J every record can. Returns
-  /// Errc::kInvalid if its text contains the delimiter or is blank, and Errc::kUsage if the format
-  /// does not end records with the delimiter.
+  /// Checks that an input record can be sent to the command as one line. With -J (records as JSON)
+  /// every record can. Returns Errc::kInvalid if the record's text contains the delimiter or is
+  /// blank. Returns Errc::kUsage if the format does not end records with the delimiter.
   [[nodiscard]] Result<void> check(const InputRecord& record) const;
   /// Adds the results of one answer to the transaction, or prints them. An empty answer has no
   /// result, and a JSON array has several. With --dead-letter, a bad answer adds none of its
   /// results. An answer that comes again after a restart of the command is not printed twice.
   [[nodiscard]] Result<void> add(const StreamRun::Sent& sent, std::string_view answer);
-  /// Adds whole lines from the front of `text` as the answers to a block of records, and returns
-  /// how many it used. It uses none if results are printed, or if a line needs add().
+  /// Adds whole lines from the front of `text` as the answers to a block of records, which is
+  /// faster than add(). Returns how many lines and bytes it used. It uses none if results are
+  /// printed, or if the first line is more than a plain value; then call add() for that line.
   [[nodiscard]] Result<LineSpan> add_lines(const StreamRun::Sent& sent, std::string_view text);
   /// Starts writing the printed results, without blocking. With a target it does nothing.
   [[nodiscard]] Result<void> flush();
-  /// Returns whether the reader of standard output has read all results; with a target, true.
-  /// `ended` says that the command has ended. Fails if results remain and the reader has gone, if
-  /// it is still not done long after a signal, or if it is blocked() at the end and never read.
+  /// Returns whether the reader of standard output has read all results. With a target it returns
+  /// true. `ended` says that the command has ended. While results are unread, it fails if:
+  ///
+  /// - the reader has gone;
+  /// - spool was told to stop by a signal, and has waited too long; or
+  /// - the command has ended, and the reader is blocked() and has never read anything.
   [[nodiscard]] Result<bool> delivered(bool ended);
   /// Returns whether delivered() last found that the reader had left results unread for 5 seconds,
   /// without any progress.

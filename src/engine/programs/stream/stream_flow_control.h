@@ -3,15 +3,20 @@
 /// commit needs an answer to every record that was sent, so the input must pause now and then.
 /// StreamScheduler owns this class and reports the events to it.
 ///
-/// The records between two pauses are a round. The first round has one record for each command.
-/// Rounds grow while they are answered quickly, and shrink when one takes over 200 ms, or over
-/// eight times quiet_ms() if that is longer.
+/// The records between two pauses are a round. The first round has one record for each running
+/// command (--jobs). Rounds grow while they are answered quickly, and shrink when one takes too
+/// long. The limit is 200 ms, or eight times quiet_ms() if that is longer.
 ///
-/// A slow command and one that buffers its output both leave a round unanswered. A test tells them
-/// apart by allowing one more record for each command: only a buffering command reads it while it
-/// still owes earlier answers. A command that lags by a line, or has dropped one, answers two tests
-/// in a row at once and still owes an answer. These last two kinds are fed without a limit, and
-/// pause() is ignored for about forty times as long as the tests took.
+/// When a round stays unanswered, a test looks for the cause by allowing one more record for each
+/// command:
+///
+/// - A slow command does not read the extra record yet. Spool goes on waiting.
+/// - A command that buffers its output reads the record while it still owes earlier answers.
+/// - A command that lags by a line, or has dropped one, answers two tests in a row at once, but
+///   still owes an answer.
+///
+/// Waiting does not help in the last two cases, so such a command is fed without a limit. pause()
+/// is then ignored for about forty times as long as the tests took.
 
 #include <algorithm>
 #include <cstdint>
@@ -31,19 +36,21 @@ class StreamFlowControl {
   [[nodiscard]] bool is_fast() const { return round_size_ >= kFastRound; }
   /// Returns how long the command may be silent before on_stalled() is due. Each test doubles it.
   [[nodiscard]] std::int64_t patience_ms() const { return patience_ms_; }
-  /// Returns how long to watch for surplus lines between the last answer and a commit. That is
-  /// twice the time of one record, plus a margin that shrinks after the third commit.
+  /// Returns how long to wait between the last answer and a commit, in case the command prints more
+  /// lines than it got records. That is twice the time of one record, plus a margin that shrinks
+  /// after the third commit.
   [[nodiscard]] std::int64_t quiet_ms() const {
     return std::min(kQuietMsMax, 2 * record_ms_ + (commits_ < kTrustedCommits ? kFirstQuietMs : 1));
   }
 
-  /// Stops the input at `sent`, unless the command is being tested or fed without pauses.
+  /// Lowers allowed() to `sent`. It does nothing during a test, or while a test's outcome has
+  /// suspended pauses.
   void pause(std::int64_t sent, std::int64_t now) {
     if (now >= unpaused_until_ && !testing_) allowed_ = std::min(allowed_, sent);
   }
-  /// Ends a round in which all `sent` records were answered, and sizes the next one. It grows only
-  /// if this one was `full`, meaning that more records were waiting. Any test or unlimited feeding
-  /// is over.
+  /// Ends a round in which all `sent` records were answered, and sizes the next round. Rounds grow
+  /// only if `full` is true, which means that more records were waiting. It also ends any test, and
+  /// lets pause() work again.
   void on_answered(std::int64_t sent, bool full, std::int64_t now) {
     if (sent == round_begin_) return;
     const std::int64_t took = now - round_begin_ms_;
@@ -64,9 +71,9 @@ class StreamFlowControl {
   void resume(std::int64_t sent) { allowed_ = sent + round_size_; }
   /// Starts timing a round. Call it when a record is sent while no answer is owed.
   void begin_round(std::int64_t now) { round_begin_ms_ = now; }
-  /// Handles a command that has read all its input and stays silent: starts a test, or evaluates
-  /// the last one. `reads_ahead` says that the command has read a record that the last call
-  /// allowed, while it owed an earlier answer.
+  /// Starts a test, or evaluates the last one. Call it when the command has read all its input and
+  /// stays silent. `reads_ahead` says that the command has read the extra record of the last test
+  /// while it owed an earlier answer.
   void on_stalled(std::int64_t sent, bool reads_ahead, std::int64_t last_answer_ms,
                   std::int64_t now) {
     const bool at_once =
@@ -78,7 +85,7 @@ class StreamFlowControl {
     if (!testing_) unpaused_until_ = now + kUnpausedFactor * 2 * patience_ms_;
     patience_ms_ = std::min(2 * patience_ms_, kPatienceMsMax);
   }
-  /// Restores the first patience for a new command, about which earlier tests say nothing.
+  /// Resets patience_ms() for a new command, about which earlier tests say nothing.
   void reset_patience() { patience_ms_ = kFirstPatienceMs; }
   /// Sets the counts back to zero after a commit, or for a new command. The round size stays.
   void restart(bool committed) {

@@ -1,9 +1,11 @@
 #pragma once
-/// One run of `--stream`: its commands, of which -j starts several, from their start to their exit.
-/// StreamRunner adds records and calls pump(), which writes them to the commands and reads their
-/// output. An answer is the output line for one record. Answers are matched with records by their
-/// order, or with --tagged by the number (tag) that precedes both. They are always emitted in the
-/// order of the input.
+/// Manages one run of `--stream`: the processes of the user's command (several with --jobs), from
+/// their start to their exit. StreamRunner adds records and calls pump(), which writes them to the
+/// commands and reads their output.
+///
+/// An answer is the output line for one record. Answers are matched with records by their order.
+/// With --tagged they are matched by a tag, which is a number that precedes both the record and its
+/// answer. pump() always emits answers, that is, passes them to its callback, in input order.
 
 #include <algorithm>
 #include <functional>
@@ -52,8 +54,8 @@ class StreamRun {
     bool tagged = false;
     bool keeps_values = false;  ///< Sent::record includes the value, for a dead letter.
     JobVariables variables;
-    /// This consumes answers to a block from the front of `text`, and returns how many. If it
-    /// consumes none, the next line goes to OnAnswer.
+    /// A fast path that takes the answers to a block from the front of `text`, and returns how many
+    /// it took. If it takes none, the next line goes to the callback of pump().
     std::function<Result<LineSpan>(const Sent&, std::string_view text)> on_lines;
     /// Returns whether further answers must wait for a commit. It is only called with tags.
     std::function<bool()> is_full;
@@ -69,7 +71,7 @@ class StreamRun {
   void add(const InputLines& lines);
   /// Makes pump() start the commands although they have no records.
   void start_idle() { idle_ = true; }
-  /// Sets SPOOL_STATE for the commands. Call it before the first pump().
+  /// Sets $SPOOL_STATE, the path of the file of --state. Call it before the first pump().
   void set_state(std::string path) { state_ = std::move(path); }
   [[nodiscard]] bool has_state() const { return !state_.empty(); }
   /// Returns false while a command's unwritten input, or the memory for unanswered records, is at
@@ -89,9 +91,9 @@ class StreamRun {
   [[nodiscard]] std::span<const Sent> owed() const { return std::span(sent_).subspan(answered_); }
 
   /// Starts the commands that have input, writes to them, and emits their answers to `on_answer`.
-  /// If that is null, no output is read. With tags, a line without one goes to standard error.
-  /// Returns the callback's error, Errc::kCancelled for a repeated or unknown tag, or
-  /// Errc::kTooLarge for a line over 384 MiB. A command's failure is no error: see failure().
+  /// If `on_answer` is null, no output is read. With --tagged, an untagged line goes to standard
+  /// error. Returns the callback's error, Errc::kCancelled for a repeated or unknown tag, or
+  /// Errc::kTooLarge for a line over 384 MiB. A command's failure is only reported by failure().
   [[nodiscard]] Result<void> pump(const OnAnswer& on_answer);
   /// Returns whether the command that owes the next answer has read all its input. If no answer is
   /// owed, it returns whether all commands have.
@@ -100,10 +102,10 @@ class StreamRun {
   [[nodiscard]] bool reads_ahead();
   /// Enlarges the pipes and the input queues, for commands that have proved fast.
   void widen_pipes();
-  /// Returns has_spare_output() unless a command has failed, whose last line may be its error
-  /// message.
+  /// Returns has_spare_output(), but false once a command has failed, because the extra line may be
+  /// its error message.
   [[nodiscard]] bool printed_too_much() const { return !failure_ && has_spare_output(); }
-  /// Returns whether a command has printed more than its answers. With tags, it returns false.
+  /// Returns whether a command has printed more lines than it got records. Always false with tags.
   [[nodiscard]] bool has_spare_output() const;
   /// Returns how many lines a command without records has printed, including an unfinished one.
   [[nodiscard]] std::int64_t lines_begun() const {
@@ -117,7 +119,8 @@ class StreamRun {
   [[nodiscard]] bool closing() const { return closing_; }
   /// Stops the commands, and discards the further output of those that were still running.
   void stop(bool timed_out);
-  /// Returns how the first command ended that failed, or that exited before its input was closed.
+  /// Returns the exit of the first command that failed, or nullopt if none has. To exit before the
+  /// input is closed counts as a failure.
   [[nodiscard]] const std::optional<CommandEnd>& failure() const { return failure_; }
   /// Returns whether all commands have ended and their answers were emitted.
   [[nodiscard]] bool ended() const { return ended_; }

@@ -2,11 +2,12 @@
 /// Decides how many records the next run of `--stream` gets. A run lasts from the start of the
 /// command to its exit. StreamRunner reports how each run ended, and reads trial() and lifetime().
 ///
-/// A run normally flows: it gets records for as long as they come. A trial is a run in which one
-/// command gets a fixed number of records, after which its input is closed. Limits have three uses:
+/// A normal run gets records for as long as they come. A trial is a run in which one command gets a
+/// fixed number of records, after which its input is closed. Runs are limited for three reasons:
 ///
-/// - Verifying. Only closing the input proves that the command prints one line for each record, so
-///   without --tagged nothing is committed before that. With -f, this first run is a short trial.
+/// - Verifying. Without --tagged, nothing is committed until the command has proved that it prints
+///   one line for each record. That proof needs a run that ends, so with --follow the first run is
+///   a short trial.
 /// - Searching. After a failure, ever smaller trials find the record that fails alone.
 /// - Early exits. A command such as `head -n 100` exits by itself with records unanswered. Later
 ///   runs get only as many records as it answered.
@@ -21,26 +22,27 @@ namespace spool {
 /// This class is a state machine without I/O, for one thread.
 class StreamRunLimit {
  public:
-  /// This limits trials under -f until the count is verified.
+  /// The most records in a run with --follow, until the command is verified().
   static constexpr std::int64_t kFirstTrial = 16;
 
   StreamRunLimit(bool tagged, bool follows) : follows_(follows), verified_(tagged) {}
 
-  /// Returns the number of records of the next run if it is a trial, and nullopt if it flows.
+  /// Returns the number of records of the next run if it is a trial, or else nullopt.
   [[nodiscard]] std::optional<std::int64_t> trial() const {
     return verified_ || !follows_ ? trial_ : std::min(trial_.value_or(kFirstTrial), kFirstTrial);
   }
-  /// Returns after how many records the input of a flowing run is closed. There is no such limit
-  /// until the command has exited early.
+  /// Returns after how many records the input of a normal run is closed. That is INT64_MAX until
+  /// the command has exited early.
   [[nodiscard]] std::int64_t lifetime() const { return lifetime_; }
   /// Returns whether the command is known to print one line for each record.
   [[nodiscard]] bool verified() const { return verified_; }
   /// Returns whether trials are looking for a failing record.
   [[nodiscard]] bool searching() const { return suspects_ > 0; }
 
-  /// Handles a run that answered all its `sent` records and ended, which verifies the count unless
-  /// `sent` is 0. A search goes on with half of the remaining suspects. If the trial held the
-  /// records that were answered before the failure, the next record is tried alone instead.
+  /// Handles a run that answered all its `sent` records and ended. That verifies the command,
+  /// unless `sent` is 0. During a search, the next trial gets half of the records that may still
+  /// contain the failing one. But if this trial only repeated the records that were answered before
+  /// the failure, the next trial gets one record.
   void on_success(std::int64_t sent) {
     verified_ = verified_ || sent > 0;
     suspects_ = sent == 0 ? 0 : std::max<std::int64_t>(suspects_ - sent, 0);
@@ -51,34 +53,39 @@ class StreamRunLimit {
     if (lifetime_ != kEndless && ++runs_completed_ % kRunsPerGrowth == 0)
       lifetime_ = lifetime_ > kEndless / 2 ? kEndless : 2 * lifetime_;
   }
-  /// Handles a run that failed with several records uncommitted, and starts or narrows a search. If
-  /// some but not all were answered, the next trial repeats those. If none was and the search is
-  /// new, it has one record. Otherwise it has half of the records.
+  /// Starts or narrows a search, after a run has failed with several records uncommitted. With
+  /// `sent` = 100, for example, the next trial gets:
+  ///
+  /// - the first 30 records, if `answered` is 30;
+  /// - one record, if `answered` is 0 and the search is new;
+  /// - 50 records, if `answered` is 100, or is 0 during a search.
   void on_failure(std::int64_t sent, std::int64_t answered) {
     is_prefix_ = answered > 0 && answered < sent;
     trial_ = is_prefix_ ? answered : answered == 0 && !searching() ? 1 : sent / 2;
     suspects_ = sent;
   }
-  /// Starts a search with a trial of the next `records`, which may not contain the failing one.
+  /// Starts a search with a trial of the next `records` records. They need not include the failing
+  /// one, which may be in another partition.
   void search_among(std::int64_t records) {
     trial_ = suspects_ = records;
     is_prefix_ = false;
   }
-  /// Handles a run that read all its input and succeeded, but owes answers. The command has either
-  /// dropped records or exited early. The same records become a trial whose input stays open, which
-  /// only a command that exits early ends by itself. Returns false if that was tried already.
+  /// Handles a run that read all its input and succeeded, but gave too few answers. The command has
+  /// either dropped records or exited early. To find out which, the same records become a trial
+  /// whose input stays open: if the command still exits, it exits early. Returns false if such a
+  /// trial was tried already.
   [[nodiscard]] bool on_missing_answers(std::int64_t sent) {
     trial_ = sent;
     return !std::exchange(stays_open_, true);
   }
-  /// Returns whether the next run is such a trial.
+  /// Returns whether the next run is a trial whose input stays open; see on_missing_answers().
   [[nodiscard]] bool stays_open() const { return stays_open_; }
   /// Returns whether the command has exited early, so that runs have a lifetime().
   [[nodiscard]] bool exits_early() const { return lifetime_ != kEndless; }
-  /// Handles a command that exited by itself and owes answers, which ends any search. It gave
-  /// `run_answers` in all, `answered` of them since the last commit. A trial of the latter proves
-  /// their count, and the former become the lifetime. Both are halved if no run has succeeded since
-  /// the last early exit.
+  /// Handles a command that exited by itself with records unanswered, and ends any search.
+  /// `run_answers` counts all answers of the run, and becomes the lifetime(). `answered` counts the
+  /// answers since the last commit, whose records are repeated as a trial to check that count. Both
+  /// numbers are halved if no run has succeeded since the previous early exit.
   void on_early_exit(std::int64_t answered, std::int64_t run_answers) {
     stop_searching();
     const std::int64_t share = std::exchange(just_exited_early_, true) ? 2 : 1;
@@ -94,7 +101,7 @@ class StreamRunLimit {
     suspects_ = 0;
     stays_open_ = false;
   }
-  /// Accepts the count as right, because the caller checks it in another way.
+  /// Makes verified() true, for a caller that has checked the command in another way.
   void set_verified() { verified_ = true; }
 
  private:

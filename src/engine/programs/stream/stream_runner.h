@@ -11,9 +11,9 @@
 /// plans short runs (trials) until one record fails alone. That record is then retried, becomes a
 /// dead letter, or stops spool, as the options say. A wrong number of output lines stops spool.
 ///
-/// With a backlog on a cluster, a window's results are sent while the next window fills. The next
-/// one is dropped if that commit fails in any way. Windows do not overlap with --state or
-/// --dead-letter, or when librdkafka sends.
+/// With a backlog on a cluster, a window's results are sent while the next window fills. If the
+/// commit of the earlier window fails in any way, the later window is dropped. Windows do not
+/// overlap with --state or --dead-letter, or when librdkafka sends.
 
 #include <map>
 
@@ -30,14 +30,19 @@
 
 namespace spool {
 
-/// This class is for one thread; Runner describes the public functions. `run_` is set unless the
-/// phase is Phase::kIdle, and `answered_` <= `sent_` <= `accepted_`.
+/// The caller calls resolve_commit() first and finish() last. In between it passes in records while
+/// accepts() is true, and calls poll() to exchange lines with the command and to commit. `id`
+/// identifies an input partition. One thread uses the class.
+///
+/// `run_` is set unless the phase is Phase::kIdle, and `answered_` <= `sent_` <= `accepted_`.
 class StreamRunner final : public Runner {
  public:
   explicit StreamRunner(RunnerContext& context);
 
   bool accept(const InputRecord& record) override;
+  /// Adds a record that bypasses the command and becomes a dead letter.
   void reject(const InputRecord& record, const Failure& why) override;
+  /// Returns how many records accept_lines() may get, or 0 if each must go through accept().
   std::int64_t lines_wanted(int /*id*/) const override {
     const bool singly =
         options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
@@ -45,22 +50,28 @@ class StreamRunner final : public Runner {
   }
   void accept_lines(const InputLines& lines) override;
   bool accepts(int id) const override { return sent_ < allowed_ && may_send(id) && has_room(); }
+  /// Returns whether a rebalance must wait for uncommitted work in the partition.
   bool busy(int id) const override {
     return (parts_.contains(id) && !answers_.blocked()) || results_.has(id);
   }
+  /// Forgets a partition that goes back to its group.
   void release(int id) override { crashes_.leave(id); }
+  /// Returns whether all accepted records are committed, and nothing is left to wind up.
   bool idle() const override {
     const bool all_committed = results_.empty() && parts_.empty() && phase_ != Phase::kProbing;
     return all_committed && !((run_ || results_.holds_dead_letters()) && context_.input.ended());
   }
+  /// Returns whether work is under way, so that --timeout does not count this time as idle.
   bool working() const override {
     const bool has_pending_work =
         !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing;
     return has_pending_work || (sent_ > 0 && (context_.input.has_records() || run_->closing()));
   }
+  /// Returns whether the window is answered, and only waits for the time of its commit.
   bool only_awaits_commit() const override {
     return options_.to && accepted_ > 0 && scheduler_.state() == StreamScheduler::State::kAnswered;
   }
+  /// Opens the output, and finds out whether a commit with an unknown outcome has taken effect.
   Result<void> resolve_commit() override;
   Result<void> poll() override;
   void prepare_wait(WaitSet& wait) override;
@@ -74,11 +85,12 @@ class StreamRunner final : public Runner {
 
   enum class Phase : std::uint8_t {
     kIdle,  ///< There is no run, and the window has at most dead letters.
-    /// The run waits until the PoisonPillDetector knows the window's partitions.
+    /// The run waits until `crashes_` has checked the window's partitions for a record that has got
+    /// spool itself killed.
     kAdmitting,
     kRunning,
-    /// A command whose lines could not be counted runs without input. This probe shows whether it
-    /// prints a line at startup, which would shift all answers.
+    /// The command did not exit, so its lines could not be counted. A probe now runs it without
+    /// input, to see whether it prints a line at startup, which would shift all answers.
     kProbing,
   };
   /// This is one partition's part of the window.
@@ -209,7 +221,7 @@ class StreamRunner final : public Runner {
 
   std::map<int, Retry> retries_;   ///< This has at most one record for each assignment ID.
   std::vector<Suspect> suspects_;  ///< Trials search the first of these partitions.
-  /// Only this one is run, for a retry or after a crash.
+  /// If set, only this partition's records are sent, for a retry or after a crash.
   std::optional<int> only_partition_;
   /// This counts the answers before the last probe; 0 if there was none.
   std::int64_t probed_lines_ = 0;

@@ -4,9 +4,12 @@
 /// step. An answer is the command's output line for one record.
 ///
 /// Without --tagged, spool commits only when it has as many answers as it sent records, and no
-/// surplus line has followed for a moment. A line that the command prints at startup would shift
-/// all results. So before the first commit the input is closed, and the output is counted to its
-/// end; this verifies the command. With --tagged, the answers so far can be committed at any time.
+/// surplus line has followed for a moment. With --tagged, the answers so far can be committed at
+/// any time.
+///
+/// Without --tagged, a line that the command prints at startup would shift all results. So before
+/// the first commit, spool verifies the command: it closes the input, and counts the output lines
+/// to their end.
 ///
 /// The input is also closed when the command withholds answers that a commit needs, because a
 /// command that buffers its output prints it when it exits. StreamRunner then starts a new one.
@@ -26,9 +29,9 @@ namespace spool {
 class StreamScheduler {
  public:
   struct Rules {
-    std::int64_t commands = 1;  ///< This is the value of -j.
+    std::int64_t commands = 1;  ///< The number of parallel commands (--jobs).
     bool tagged = false;
-    bool follows = false;  ///< The input may pause for long: -f, or standard input.
+    bool follows = false;  ///< The input may pause for long: --follow, or standard input.
     /// The command may stay silent for this long (--exec-timeout).
     std::optional<std::int64_t> timeout_ms;
     std::int64_t linger_ms = 0;  ///< This is the value of --linger.
@@ -48,18 +51,21 @@ class StreamScheduler {
     bool has_read_all = true;  ///< The command has read all that it was sent.
     bool has_room = true;      ///< Spool could accept more records before the commit.
     bool has_input = false;    ///< A record is waiting to be sent.
-    /// The run has a fixed size; without tags, it commits only at its end.
+    /// The run is a trial, which gets a fixed number of records. Without --tagged, a trial commits
+    /// only at its end.
     bool is_trial = false;
     bool verified = true;   ///< The command is known to print one line for each record.
     bool must_end = false;  ///< The run gets no more records, so its input is to be closed.
-    /// A command that owes answers first gets time to exit by itself.
+    /// Closing the input is delayed, to see whether a command that owes answers exits by itself.
     bool stays_open = false;
     bool revoked = false;        ///< The group waits for a partition with uncommitted records.
     bool input_blocked = false;  ///< No further record can be sent until there is a commit.
     bool delivered = true;       ///< The reader of standard output has read all results.
     /// This is the time until the commit policy wants a commit.
     std::int64_t commit_wait_ms = 0;
-    /// This calls StreamRun::reads_ahead(), only during a test for buffering.
+    /// Returns whether the command has read further input while it owes an earlier answer, which
+    /// shows that it buffers its output. It is called only while a silent command is tested for
+    /// that.
     std::function<bool()> reads_ahead = {};
   };
   enum class Step : std::uint8_t {
@@ -68,7 +74,8 @@ class StreamScheduler {
     kClose,    ///< Close the command's input.
     kTimeOut,  ///< Stop the command, which counts as its failure.
     kYield,    ///< Commit what is answered, and drop the run.
-    /// The unverified command does not exit; check that it prints nothing without input.
+    /// Run the command without input, to check that it prints nothing at startup. This verifies a
+    /// command that does not exit when its input is closed.
     kProbe,
   };
 
@@ -83,13 +90,13 @@ class StreamScheduler {
   [[nodiscard]] bool is_fast() const { return flow_.is_fast(); }
   /// Returns whether all records are answered and could be committed, whether or not that is due.
   [[nodiscard]] bool is_committable(const StreamStatus& status, std::int64_t now) const;
-  /// Returns how long the caller may wait for an event before it calls decide() again; at most 50.
+  /// Returns how long the caller may wait before it calls decide() again: at most 50 ms.
   [[nodiscard]] std::int64_t wait_ms(std::int64_t sent, std::int64_t now) const;
 
   void begin_run(std::int64_t now);
-  /// Handles a record that is sent while no answer is owed.
+  /// Starts timing the wait for answers. Call it when a record is sent while no answer is owed.
   void begin_round(std::int64_t now) { flow_.begin_round(silent_since_ms_ = now); }
-  /// Handles the first record that is accepted after a commit.
+  /// Starts timing a window. Call it for the first record that is accepted after a commit.
   void begin_window(std::int64_t now) { window_ms_ = now; }
   /// Restarts the timing of the command's silence, because it has answered or had no chance to.
   void restart_silence(std::int64_t now);

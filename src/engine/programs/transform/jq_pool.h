@@ -1,11 +1,16 @@
 #pragma once
-/// Speeds up a --jq whose results are stored, by evaluating it on other cores. JqRunner adds
-/// records, and gets each back in the same order, usually with its results.
+/// Evaluates --jq on a thread pool, when its results are stored in a topic. JqRunner adds records,
+/// and gets them back in the same order, usually with their results. A thread evaluates a piece at
+/// a time: a group of records from one partition.
 ///
-/// A record comes back unevaluated if it is a tombstone, if the query fails on it or on an earlier
-/// record of its piece, if the results grow too large, or if a field name looks mistyped. The
-/// runner then evaluates it itself, so errors, warnings and dead letters have one code path. The
-/// runner uses no pool if a schema or a filter of consume has already parsed the records.
+/// A record comes back unevaluated if:
+/// - it is a tombstone;
+/// - the query fails on it, or on an earlier record of its piece;
+/// - the results grow too large; or
+/// - a field name in the query looks mistyped.
+///
+/// The runner then evaluates the record itself, so errors, warnings and dead letters have one code
+/// path. The runner uses no pool if a schema or a filter of consume has already parsed the records.
 
 #include <functional>
 #include <memory>
@@ -29,8 +34,7 @@ struct Evaluated {
 /// drain(). Destroying the pool drops the records that it still has.
 class JqPool {
  public:
-  /// A piece is a group of records from one partition that a thread evaluates together. It has
-  /// about this size, and only a smaller record may be added.
+  /// The approximate size of a piece. A record that is passed to add() must be smaller.
   static constexpr std::size_t kPieceBytes = std::size_t{16} << 10;
   using OnRecord = std::function<void(const InputRecord&, const Evaluated&)>;
 
