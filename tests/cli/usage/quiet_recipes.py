@@ -59,7 +59,6 @@ NOT_REPEATABLE = {
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
     "-g shop --undo": "would get results twice",  # every second run undoes the undo
-    "-g billing --undo": "the time of the undo point",
 }
 
 READING_DOCUMENTS = [*NEW_INPUT, "man/spool-consume.1.md", "man/spool-replay.1.md", "man/spool-tasks.7.md"]
@@ -115,6 +114,8 @@ def kill_group(group):
 
 
 def commands_of(language, block):
+    if language == "bash":
+        return block.splitlines(keepends=True)
     commands = re.findall(r"^\$ (.*\n(?:>.*\n)*)", block, re.M)
     assert language == "console" and commands, f"neither run nor listed as not repeatable:\n{block}"
     return [re.sub(r"\n> ?", "\n", command) for command in commands]
@@ -208,7 +209,7 @@ def check_documents():
     for document, usual_input in NEW_INPUT.items():
         with Shell() as shell:
             for language, block in blocks_of(document):
-                if listed(NOT_REPEATABLE, block):
+                if language == "text" or listed(NOT_REPEATABLE, block):
                     continue
                 other_input = "\n".join(OTHER_INPUT[key] for key in listed(OTHER_INPUT, block))
                 commands = commands_of(language, textwrap.dedent(block))

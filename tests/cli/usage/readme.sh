@@ -1,21 +1,46 @@
 #!/bin/sh
-# The README's examples print what it shows, and it links to every manual page.
+# The README's examples print what it shows when they are pasted in order into one bash. The README
+# also stays short, and links to every manual page.
 . "$(dirname "$0")/../common.sh"
-# shellcheck source=examples.sh
-. "$(dirname "$script")/examples.sh"
+need bash
 need_librdkafka
 
 readme=$(dirname "$script")/../../../README.md
-PATH=$T/bin:${readme%/*}/build/venv/bin:$PATH # has confluent_kafka
-examples=0
-run_examples "$readme"
-[ "$examples" -ge 15 ] || fail "only $examples examples were found"
 
-# shellcheck disable=SC2016  # the fences of Markdown
-sed -n '/^```bash$/,/^```$/p' "$readme" | sed '/^```/d' >first
-run env TMPDIR="$T" sh -e first
-expect_ok
-expect_eq '4 5 1 2 3 4 5' "$(head -n 7 out | paste -sd ' ' -)" 'the output of the first block'
+# A bash block is an example, and the text block after it is its output. The line that follows each
+# example ties the output to its block.
+awk '
+	/^```/ && !open { open = 1; language = substr($0, 4); next }
+	/^```/ {
+		open = 0
+		if (language == "bash") print "echo end of example " ++examples >"pasted"
+		if (language == "text") print "end of example " examples >"shown"
+		next
+	}
+	!open { next }
+	language == "bash" { print >"pasted"; next }
+	language == "text" { print >"shown"; next }
+	language != "sh" { exit 1 }
+' "$readme" || fail 'the README has a block that is not bash, text or sh'
+expect_eq 3 "$(grep -c '^echo end of example' pasted)" 'examples'
+! grep -F '<!--' "$readme" || fail 'the README hides text from its reader'
+! grep -E ' (-q|--quiet|2>)' pasted || fail 'an example hides its messages'
+
+# The reader starts in a built source tree, without spool in PATH or SPOOL_DIR. Bash reads the
+# examples from stdin, so a command that reads stdin swallows the next lines, as in a terminal.
+mkdir -p tree/build/release
+ln -s "$SPOOL" tree/build/release/spool
+# timeout starts a process group, which lets cleanup kill the broker too.
+start env -C tree -u SPOOL_DIR PATH="${PATH#"$T/bin:"}" TMPDIR="$T" \
+	timeout 120 bash -e -o pipefail <pasted >out 2>err
+pids="$pids -$pid"
+finish "$pid" 130
+expect_status 0
+diff shown out || fail 'the examples print something else than is shown (<)'
+! grep -v "^spool: group 'billing': the time of the undo point is " err || fail 'unexpected messages'
+expect_err_has 'the time of the undo point'
+! kill -0 "-$pid" 2>/dev/null || fail 'the examples leave a process running'
+expect_eq build "$(ls -A tree)" 'the files in the source tree'
 
 # The two commands to paste.
 # shellcheck disable=SC2016  # the fences of Markdown
@@ -32,7 +57,8 @@ expect_ok
 grep -v spool out >consumed
 expect_file consumed '1\n2\n3\n'
 
-[ "$(wc -l <"$readme")" -lt 150 ] || fail 'the README has 150 lines or more'
+[ "$(wc -l <"$readme")" -le 140 ] || fail 'the README has over 140 lines'
+[ "$(wc -w <"$readme")" -le 1078 ] || fail 'the README has over 1,078 words'
 for page in "${readme%/*}"/man/*.[1-8].md; do
 	grep -qF "(man/${page##*/})" "$readme" || fail "the README does not link to ${page##*/}"
 done
