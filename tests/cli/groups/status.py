@@ -2,12 +2,14 @@
 """What a named job reports, what groups status prints, and the lag checks after a loss."""
 
 import json
+import os
 import re
 import resource
 import signal
 import subprocess
 import time
 import urllib.request
+from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import SLOW, SPOOL, Server, equal, eventually, main
@@ -120,6 +122,20 @@ def test_a_failed_report_changes_no_status(root):
     server.freeze()
     said = job.communicate(timeout=20 * SLOW)[1]
     equal((job.returncode, said.count(b"warning: cannot report job 'j'")), (0, 1))
+
+
+def test_a_stuck_report_does_not_hold_up_the_exit(root):
+    run = Shell(root)
+    run("produce t", text="1\n")
+    said = run.start("consume t -o end -f --name j", "said")
+    job = Server.running[-1]
+    eventually("the first report", lambda: reports(run))
+    # The job's only child stores its reports. Once stopped, it is as silent as on a disk that hangs.
+    [child] = Path(f"/proc/{job.pid}/task/{job.pid}/children").read_text(encoding="ascii").split()
+    os.kill(int(child), signal.SIGSTOP)
+    job.send_signal(signal.SIGTERM)
+    equal(job.wait(12 * SLOW), -signal.SIGTERM)
+    assert re.search("cannot report job 'j'.*no answer within 4 seconds", said.read_text()), said.read_text()
 
 
 def test_the_topic_stays_small_and_patterns_skip_it(root):

@@ -135,5 +135,16 @@ def test_input_for_a_program_meets_no_pause(root):
     equal(pauses(root, b"piece\npiece\n", "--batch", "5000", "--exec", "cat"), 0)
 
 
+@with_strace
+def test_a_large_file_is_read_no_further_after_a_signal(root):
+    """The signal comes with the second read, by which time two threads store the file in bulk."""
+    trace, file = Path(root, "trace"), Path(root, "in").resolve()
+    file.write_bytes(BULK * 8)
+    done = subprocess.run(["strace", "-o", trace, "-P", file, "-e", "trace=read", "-E", "ASAN_OPTIONS=detect_leaks=0",
+                           "-e", "inject=read:signal=TERM:when=2", SPOOL, "-d", f"{root}/log", "produce", "t", file],
+                          capture_output=True, check=False)
+    equal((done.returncode, trace.read_text().count("read(")), (-signal.SIGTERM, 2))
+
+
 if __name__ == "__main__":
     main(globals())

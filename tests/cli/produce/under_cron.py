@@ -10,7 +10,7 @@ import shutil
 from pathlib import Path
 
 import search_path  # noqa: F401
-from harness import equal, main
+from harness import SPOOL, equal, main
 from shell import Shell
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
@@ -84,6 +84,16 @@ def test_a_cursor_job_warns_of_its_twin_and_goes_on(root):
             assert "warning" in second.said and f"--resume {first.folder}/state{n}" in second.said, second.said
             second(job)
             equal((second.said, len(second(f"consume t{n}"))), ("", 2 * rows))
+
+
+def test_a_cursor_job_runs_its_command_once_although_the_topic_grows(root):
+    """Only a job with -f starts again to use new partitions."""
+    run = Shell(root, served=True)
+    run("topics create t")
+    grow = shlex.join([SPOOL, *run.where, "topics", "alter", "t", "-p", "3"])
+    run.append("source.sh", f"""echo call >>calls; {grow} && echo '{{"c":1}}'""")
+    run("produce t -Xmetadata.max.age.ms=1 --resume state --cursor-from .c -- sh source.sh")
+    equal(((run.folder / "calls").read_text(), run("consume t")), ("call\n", ['{"c":1}']))
 
 
 def test_a_twin_is_found_after_a_rotation(root):

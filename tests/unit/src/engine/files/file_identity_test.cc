@@ -367,6 +367,10 @@ const std::vector<Row> kDeliveries{
      {{"f.csv", "a\n", 1, 2}},
      {{"f-20260102.csv", "a\nb\n", 3, 4, kUnnamed}, {"f.csv", "a\nb\n", 1, 5}},
      "same f.csv, passed f-20260102.csv (similar)"},
+    {"cp overwrites an unread delivery, and later adds a numbered file that begins alike",
+     {{"f", "a\n", 1, 2, kUnread}},
+     {{"f.1", "a\nb\n", 4, 4, kUnnamed}, {"f", "c\nd\n", 1, 3}},
+     "same f, passed f.1 (similar)"},
     {"gunzip -k has left an earlier delivery",
      {},
      {{"f.gz", "a\n", 1, 2, kUnnamed}, {"f", "b\n", 3, 4}},
@@ -422,6 +426,18 @@ TEST(FileIdentity, Archives) {
 TEST(FileIdentity, Uploads) {
   check({}, kUploads);
   check({.atomic_files = true}, kUploads);
+}
+
+TEST(FileIdentity, ARemountGivesAReusedInodeOnlyToItsLatestFile) {
+  const Input purged{"mon", "a\n", 1, 2, kNfs | kGone};
+  const Input latest{"tue", "b\n", 1, 3, kNfs};
+  std::vector<TrackedFile> files{track(purged), track(latest)};
+  FileSnapshot snapshot;
+  snapshot.found["/tue"] = {"/tue", version({"tue", "b\n", 1, 3, kRemounted})};
+  snapshot.found["/wed"] = {"/wed", version({"wed", "c\n", 4, 5, kRemounted})};
+  update_devices(files, snapshot);
+  EXPECT_EQ(files[0].version.id, version(purged).id);
+  EXPECT_EQ(files[1].version.id, snapshot.found["/tue"].version.id);
 }
 
 TEST(FileIdentity, ReadsDatesThatBeginWithTheYear) {

@@ -103,6 +103,19 @@ TEST(FileValidator, RefusesADoubtOnlyWithAfterOrStrict) {
             KeepReason::kNone);
 }
 
+TEST(FileValidator, RemembersTheHeaderAndSizeOnlyOfAnAcceptedFile) {
+  for (const bool is_refused : {false, true}) {
+    ValidatedFile d("");
+    const std::vector<CsvCell> cells{{"id"}, {"name"}};
+    d.validator.header_check().see_header({"id,name", cells, 1, 1}, false);
+    TextSink::LoadStats stats{.records = 1, .bytes = 6, .bytes_max = 10};
+    if (is_refused) stats.expiry = Diagnostic{.text = "too old"};
+    ASSERT_EQ(d.end(stats).refusal.has_value(), is_refused);
+    EXPECT_EQ(d.validator.saved().usual_headers().empty(), is_refused);
+    EXPECT_EQ(d.restart_state.backlog.empty(), is_refused);
+  }
+}
+
 TEST(FileValidator, LeavesAFileWithoutResultsUnreadUnlessItIsMoved) {
   for (const std::string after : {"", "done"}) {
     ValidatedFile d(after);
