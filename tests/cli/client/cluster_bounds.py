@@ -3,9 +3,11 @@
 """A reader asks for the start, the end and the stable end in one round trip, and retries them together."""
 
 import collections
+import itertools
 import socket
 import struct
 import sys
+import tempfile
 
 import search_path  # noqa: F401
 import fault_proxy as faults
@@ -73,6 +75,21 @@ def test_a_failure_of_any_request_repeats_all(root):
             equal(run(proxy.address, "consume", topic), (0, lines(4, 6), b""))
             failed, *retries = proxy.fault.by_connection.values()
             equal((failed[:n + 1], retries), (BOUNDS[:n + 1], [BOUNDS]))
+
+
+def test_a_verbatim_copy_ends_where_the_first_lookup_did(root):
+    def grow_before_later_lookups(request):
+        if request.key == faults.LIST_OFFSETS and bound_of(request) == "start" and next(lookups) > 0:
+            spool(root, "produce", "t", input=b"late\n")
+        return request.forward()
+
+    proxy, _ = serve(root)
+    spool(root, "produce", "t", input=lines(3))
+    lookups, proxy.fault = itertools.count(), grow_before_later_lookups
+    with tempfile.TemporaryDirectory() as copy:
+        equal(run(proxy.address, "replay", "t", "--verbatim", "--to-dir", copy, "-q"), (0, b"", b""))
+        equal(spool(copy, "consume", "t"), lines(3))
+    assert b"late" in spool(root, "consume", "t")
 
 
 if __name__ == "__main__":

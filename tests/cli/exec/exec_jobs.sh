@@ -99,6 +99,11 @@ for options in '' --stream; do
 	expect_eq 2 "$(spool consume "poison$options")"
 done
 
+# With --commit each, a partition does not read ahead, so -c is spent on jobs that can run at once.
+spool topics create pairs -p 2
+printf '0 a\n0 b\n1 c\n1 d\n' | spool produce pairs -F '%p %v\n'
+expect_eq 'a c' "$(spool consume pairs -g pairs -j 2 --commit each -c 2 --exec cat | sort | paste -s -d ' ')"
+
 # Acknowledgements are read while the output is blocked.
 seq 100000 | spool produce many
 mkfifo acks

@@ -122,6 +122,12 @@ expect_out ''
 spool replay wide in --speed max --to-dir copy --pipe 'wc -l'
 expect_eq '100 3' "$(spool -d copy consume wide in | paste -sd' ')"
 
+# The command gets the partitions merged by time, as replay would print them.
+spool topics create timed -p 2 -c retention.ms=-1
+printf '0 1000 a\n1 2000 b\n0 3000 c\n1 4000 d\n' | spool produce timed -F '%p %T %v\n'
+spool replay timed --speed max --to-topic merged --pipe 'paste -sd,'
+stored merged a,b,c,d
+
 # A follower runs the command again for what arrives.
 seq 2 >growing
 start spool produce first growing -f --resume f.state --linger 10ms --pipe 'wc -l' -q
