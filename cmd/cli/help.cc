@@ -18,6 +18,17 @@ constexpr std::size_t kHelpWidth = 80;
 constexpr std::string_view kProgramUsage = "usage: spool COMMAND [OPTIONS]\n";
 constexpr std::string_view kProgramSummary =
     "Read and write Kafka topics in a local directory, or on a cluster with -b.\n";
+constexpr std::string_view kFormatVerbs = R"(
+verbs of -F:
+  %t %p %o %e                 topic, partition, offset, leader epoch
+  %k %v %s                    key, value, value; also %v{.path}, %v{hex}
+  %K %V %S %R                 their lengths; %R: the value's, in four bytes
+  %h %H                       headers as name=value,...; number of headers
+  %d %T %d{iso}               timestamp in milliseconds, or in ISO 8601
+  %i %I                       number of the record in the output; schema id
+  %x %y %a{compression}       producer ID, producer epoch, a batch attribute
+  %[ %| %]                    log start, last stable and log end offset
+)";
 
 struct Summary {
   std::string_view command;
@@ -582,6 +593,7 @@ std::string command_help(const CommandDef& command) {
   for (const CommandDef& c : subcommands_of(command.name))
     out += line(fmt::format("  {} ACTION", last_word(c)), c.summary);
   out += option_sections(command, "");
+  if (command.name == "consume") out += kFormatVerbs;
   if (!actions.empty())
     out += fmt::format("\n'spool {} ACTION --help' lists the options of an action.", command.name);
   return out + manual_line(command) + examples_section(command.name);

@@ -13,11 +13,12 @@ namespace {
 enum class GroupLook : std::uint8_t {
   kNone,
   kPeek,
-  kTrial,  ///< --dry-run or --commit never, which often have a new group
+  kTrial,   ///< This is --commit never, which often has a new group.
+  kDryRun,  ///< A stage is tried before its first run, so its group need not exist.
 };
 
 GroupLook group_look(const GroupOptions& group) {
-  if (group.peeked) return group.to || group.dead_letter ? GroupLook::kTrial : GroupLook::kPeek;
+  if (group.peeked) return group.to || group.dead_letter ? GroupLook::kDryRun : GroupLook::kPeek;
   if (!group.name || group.offsets_file) return GroupLook::kNone;
   const bool is_trial = group.commit == CommitRule::kNever && console().shows(Level::kRoutine);
   return is_trial ? GroupLook::kTrial : GroupLook::kNone;
@@ -28,6 +29,7 @@ void report_missing_offsets(const Admin& admin, const GroupOptions& group, Group
                             const GroupRecord& found, const std::vector<std::string>& topics) {
   const std::string& name = group.peeked ? *group.peeked : *group.name;
   const Level level = look == GroupLook::kPeek ? Level::kEvent : Level::kRoutine;
+  if (found.offsets.empty() && look == GroupLook::kDryRun) return;
   if (found.offsets.empty())
     return console().report({level,
                              admin.unknown_group(name).context + ", or has committed nothing",

@@ -173,7 +173,7 @@ Result<void> report_later_stages(AffectedStages& affected, const GroupPlan& plan
   for (const ResetRow& row : plan.rows) {
     if (!moves_offset(row)) continue;
     outputs.merge(CommitNote::parse(row.metadata).outputs());
-    rewinds = rewinds || row.after < row.before;
+    rewinds = rewinds || (row.after < row.before && !row.undoes_skip);
   }
   return affected.report_reset(plan.group, std::move(outputs), rewinds);
 }
@@ -338,9 +338,10 @@ Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOption
 
 /// One time can move some partitions back and others forward. As in the lag, a partition without an
 /// offset counts from its start. A time is usually meant to rewind, so a script is told of a skip
-/// too.
+/// too. An undo reports nothing, because its direction does not tell which records were read.
 void report_effect(const ResetOptions& options, const std::vector<GroupPlan>& plans,
                    LogEnds& ends) {
+  if (options.mode == ResetOptions::Mode::kUndo) return;
   const bool to_time = options.bound && options.bound->kind == Bound::Kind::kTime;
   if (plans.empty() || !console().shows(to_time ? Level::kEvent : Level::kRoutine)) return;
   std::int64_t repeated = 0;

@@ -426,6 +426,7 @@ class Planner {
     const auto left = undo_.left.find(row.at);
     row.moved_on =
         left != undo_.left.end() && left->second != row.before && row.after != row.before;
+    row.undoes_skip = left != undo_.left.end() && !row.moved_on && undo_.unread.contains(row.at);
     if (row.moved_on && options_.move)
       row.note += row.note.empty() ? "has moved on since" : "; has moved on since";
   }

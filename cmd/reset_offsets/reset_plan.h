@@ -71,8 +71,9 @@ struct ResetRow {
   bool skipped = false;                  ///< nothing can be done here; `note` says why
   std::optional<Offset> like_time = {};  ///< was asked for beyond the log, and looks like a time
   bool clamped = false;
-  bool unverified = false;  ///< the offset may be of an earlier topic of this name
-  bool moved_on = false;    ///< since the move that is undone
+  bool unverified = false;   ///< the offset may be of an earlier topic of this name
+  bool moved_on = false;     ///< since the move that is undone
+  bool undoes_skip = false;  ///< The group has not read the records between the two offsets.
   // These are set only under --execute.
   std::string new_metadata = {};  ///< to commit with `after`
   bool is_foreign = false;        ///< `after` belongs to another application.

@@ -17,7 +17,23 @@ std::string history_hint(const std::string& group) {
 
 using MoveIterator = std::vector<Move>::const_iterator;
 
-void add_positions_left(MoveIterator move, MoveIterator end, UndoPlan& plan) {
+/// The group may have read the records that a reset passed if any move began beyond their start.
+std::set<TopicPartition> unread_partitions(const Move& move, const std::vector<Move>& moves) {
+  std::set<TopicPartition> out;
+  if (move.command != "reset-offsets") return out;
+  for (const auto& entry : move.before) {
+    const auto began_beyond = [&](const Move& other) {
+      const auto began = other.before.find(entry.first);
+      return began != other.before.end() && began->second.offset > entry.second.offset;
+    };
+    if (std::ranges::none_of(moves, began_beyond)) out.insert(entry.first);
+  }
+  return out;
+}
+
+void add_positions_left(MoveIterator move, const std::vector<Move>& moves, UndoPlan& plan) {
+  const auto end = moves.end();
+  plan.unread = unread_partitions(*move, moves);
   plan.move = move->number;
   plan.left = move->after;
   // A killed move has left each partition where the next move found it.
@@ -53,7 +69,7 @@ Result<UndoPlan> plan_bare_undo(Admin& admin, const ResetOptions& options,
   if (last != moves.rend() && std::ranges::all_of(last->before, [&](const auto& entry) {
         return !out.offsets.contains(entry.first) || out.offsets.at(entry.first) == entry.second;
       }))
-    add_positions_left(std::prev(last.base()), moves.end(), out);
+    add_positions_left(std::prev(last.base()), moves, out);
   return out;
 }
 
@@ -69,7 +85,7 @@ Result<UndoPlan> plan_undo(Admin& admin, const ResetOptions& options, const std:
                 {moves.empty() ? kUndoPlaceHint : history_hint(group)});
   if (options.on_undo_point) options.on_undo_point(group, move->time);
   UndoPlan out{move->before};
-  add_positions_left(move, moves.end(), out);
+  add_positions_left(move, moves, out);
   return out;
 }
 

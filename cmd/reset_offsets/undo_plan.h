@@ -2,6 +2,7 @@
 /// What `--undo` restores, and what its plan says about the moves that came later.
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ struct UndoPlan {
   OffsetsAfter left = {};  ///< where the move left its partitions, as far as that is known
   /// Where the records that the move passed end, leaving out those that a later move went back to.
   OffsetsAfter passed_until = {};
+  /// In these partitions, only a reset has taken the group beyond the offset that is restored.
+  std::set<TopicPartition> unread = {};
 };
 
 /// Move `options.move`, or without one the group's undo point. Errc::kNotFound.

@@ -239,6 +239,10 @@ class Consumer {
   /// Whether the coordinator has yet to confirm that no other member has this one's instance ID.
   /// Until then, initializing the member's transactional ID could fence a live member.
   [[nodiscard]] virtual bool awaits_instance_id() const { return false; }
+  /// Returns whether the consumer has reported that it waits for another member's instance ID.
+  [[nodiscard]] virtual bool instance_id_is_held() const { return false; }
+  /// Returns whether it has warned that another application uses the group. Any thread may ask.
+  [[nodiscard]] virtual bool warned_of_foreign_group() const { return false; }
   /// Whether a broker may abort a transaction that takes long, and then refuses its producer.
   [[nodiscard]] virtual bool transactions_expire() const { return false; }
   /// Tells `groups describe` how long the output has been stalled; 0: it is not. Any thread.

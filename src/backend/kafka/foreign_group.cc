@@ -68,14 +68,14 @@ Result<bool> has_successor(const KafkaBackend& backend, const std::string& group
   });
 }
 
-void warn_of_foreign_group(KafkaBackend& backend, const std::string& group) {
+bool warn_of_foreign_group(KafkaBackend& backend, const std::string& group) {
   const auto members = backend.capabilities().native() ? members_by_native_client(backend, group)
                                                        : members_by_librdkafka(backend, group);
   const std::string* const own_id = backend.options().settings.find("client.id");
   const auto is_ours = [&](const std::string& id) {
     return id.starts_with("spool") || (own_id != nullptr && id == *own_id);
   };
-  if (!members || members->empty() || std::ranges::any_of(*members, is_ours)) return;
+  if (!members || members->empty() || std::ranges::any_of(*members, is_ours)) return false;
   const std::string& id = members->front();
   backend.options().reporter.warning(
       fmt::format("group '{}' is in use by another application (client ID '{}'); joining "
@@ -84,6 +84,7 @@ void warn_of_foreign_group(KafkaBackend& backend, const std::string& group) {
       {"to look without joining, add --peek",
        "to share the application's work without this warning, add -X " +
            shell_word("client.id=" + id)});
+  return true;
 }
 
 }  // namespace spool

@@ -127,6 +127,8 @@ class KafkaConsumer final : public Consumer {
       owned_.erase(at);
   }
   bool awaits_instance_id() const override { return claim_ != InstanceClaim::kGranted; }
+  bool instance_id_is_held() const override { return first_refusal_ms_ && awaits_instance_id(); }
+  bool warned_of_foreign_group() const override { return foreign_group_; }
   bool transactions_expire() const override { return true; }
   bool fully_assigned() const override {
     return !group_ || (!resubscribe_ && (options.static_assignment || group_->stable()));
@@ -195,6 +197,7 @@ class KafkaConsumer final : public Consumer {
   std::optional<std::int64_t> first_refusal_ms_;
   std::int64_t next_claim_ms_ = 0;
   bool members_checked_ = false;
+  std::atomic<bool> foreign_group_ = false;
   bool resubscribe_ = false;
   bool replace_group_ = false;  ///< once all partitions are released
   std::int64_t next_metadata_ms_ = 0;
@@ -221,7 +224,7 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
                                                      const std::vector<PartitionId>& partitions) {
   resubscribe_ = true;
   if (group_ && !options.static_assignment && !std::exchange(members_checked_, true))
-    warn_of_foreign_group(backend_, *options.group);
+    foreign_group_ = warn_of_foreign_group(backend_, *options.group);
   if (group_ && !replace_group_) group_->expect_topic(topic.name);
   if (!topics_.insert_or_assign(topic.name, partitions).second)
     return std::nullopt;  // it has grown

@@ -148,7 +148,7 @@ bool MoveRecorder::was_reset_to(const TopicPartition& at, Offset offset) {
          point->offsets.at(at).offset.value_or(offset) >= offset;
 }
 
-void MoveRecorder::will_commit(const PartitionOffsets& offsets) {
+void MoveRecorder::will_commit(const PartitionOffsets& offsets, bool known_foreign) {
   const std::lock_guard guard(mutex_);
   if (creates_group_ && !sets_undo_point_) return;
   OffsetsBefore joining;
@@ -160,7 +160,7 @@ void MoveRecorder::will_commit(const PartitionOffsets& offsets) {
   }
   if (joining.empty()) return;
   // The check comes first, because this move is about to be the last one in the history.
-  const std::string warning = warned_ ? "" : takeover_warning(joining);
+  const std::string warning = warned_ ? "" : takeover_warning(joining, known_foreign);
   const auto recorded = add_to_history(joining);
   if (!recorded)
     reporter_.detail(fmt::format("cannot add this run to the history of group '{}': {}", group_,
@@ -185,7 +185,7 @@ Result<void> MoveRecorder::add_to_history(const OffsetsBefore& joining) {
 
 /// Returns a warning if the records seem to be meant for another target or application, or else an
 /// empty string.
-std::string MoveRecorder::takeover_warning(const OffsetsBefore& joining) {
+std::string MoveRecorder::takeover_warning(const OffsetsBefore& joining, bool known_foreign) {
   for (const auto& [at, entry] : joining)
     for (const std::string& target : note_of(entry).targets)
       if (!targets_.contains(target))
@@ -193,6 +193,7 @@ std::string MoveRecorder::takeover_warning(const OffsetsBefore& joining) {
             "group '{}' last wrote its results to topic '{}', which gets none for "
             "the records that this run commits",
             group_, target);
+  if (known_foreign) return {};
   // A consumer commits only where it has read, so its backlog may be in partitions without offsets.
   const bool begins_partition =
       std::ranges::any_of(joining, [](const auto& entry) { return !entry.second.offset; });

@@ -48,8 +48,8 @@ class MoveRecorder {
   /// if the undo point lists the partition, either without an offset or at `offset` or beyond.
   [[nodiscard]] bool was_reset_to(const TopicPartition& at, Offset offset);
   /// Adds to the move each partition whose offset is about to change. Gives the warning about a
-  /// wrong group if it applies.
-  void will_commit(const PartitionOffsets& offsets);
+  /// wrong group if it applies, but none about another application if that is `known_foreign`.
+  void will_commit(const PartitionOffsets& offsets, bool known_foreign);
   /// Remembers the offsets of a commit that has succeeded.
   void committed(const PartitionOffsets& offsets);
   /// Writes the final offsets to the history. Call it after the last commit. If the group ends at
@@ -61,7 +61,7 @@ class MoveRecorder {
   [[nodiscard]] Result<void> set_undo_point(const OffsetsBefore& before,
                                             const PartitionOffsets& starts);
   [[nodiscard]] Result<void> add_to_history(const OffsetsBefore& joining);
-  [[nodiscard]] std::string takeover_warning(const OffsetsBefore& joining);
+  [[nodiscard]] std::string takeover_warning(const OffsetsBefore& joining, bool known_foreign);
   [[nodiscard]] std::string way_back_to_target(const OffsetsBefore& untargeted) const;
   void warn(const std::string& text, bool recorded) const;
 

@@ -285,9 +285,11 @@ void report_time(const Reporter& reporter, const std::optional<Bound>& bound,
   if (!bound || bound->kind != Kind::kTime) return;
   if (bound->is_local) warn_of_unknown_zone(reporter);
   if (!bound->warning.empty()) reporter.advice(bound->warning, {bound->remedy});
-  if (!label.empty())
-    reporter.routine(fmt::format("{} is {} (local time {})", label, instant_text(bound->value),
-                                 instant_text(bound->value, true)));
+  if (label.empty()) return;
+  const std::string local = instant_text(bound->value, true);
+  const bool is_utc = local.find(" +0000 ") != std::string::npos;
+  reporter.routine(fmt::format("{} is {}{}", label, instant_text(bound->value),
+                               is_utc ? "" : " (local time " + local + ")"));
 }
 
 std::string time_hint(std::int64_t offset) {

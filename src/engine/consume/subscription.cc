@@ -150,11 +150,12 @@ void Subscription::update_wait_notice() {
     return p.state == State::kAssigned || (p.owned() && p.progress() == Progress::kOpen);
   });
   const char* what = nullptr;
-  if (!owns && !consumer_.fully_assigned()) {
+  const bool waits = !owns && !consumer_.instance_id_is_held();
+  if (waits && !consumer_.fully_assigned()) {
     what =
         "to assign partitions; a member that is busy or was killed delays that, and so does a "
         "coordinator that is down or has a full disk";
-  } else if (!owns && !in_state(State::kUnassigned).empty()) {
+  } else if (waits && !in_state(State::kUnassigned).empty()) {
     what = "to have a partition for this member, or to finish; other members have the partitions";
   }
   if (std::exchange(waiting_for_, what) == what) return;
@@ -536,7 +537,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
     target.store_lock = "offsets-file " + file;
   }
   while (!offsets.empty()) {
-    if (move_recorder) move_recorder->will_commit(offsets);
+    if (move_recorder) move_recorder->will_commit(offsets, consumer_.warned_of_foreign_group());
     auto done = consumer_.commit(offsets, target);
     if (done) in_outage_ = false;
     if (done) remember_commits(offsets);

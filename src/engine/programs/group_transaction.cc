@@ -23,21 +23,6 @@ std::string transactional_name_of(const GroupOptions& group) {
   return out;
 }
 
-/// Partitions are not read in time order, but --from and --until expect that order in the target.
-void advise_of_mixed_times(SinkContext& context, const std::vector<TopicInfo>& sources,
-                           const TopicInfo& target) {
-  const auto& chosen = context.options.partitions;
-  std::size_t read = 0;
-  for (const TopicInfo& source : sources)
-    read += std::min(source.partitions.size(), chosen ? chosen->size() : SIZE_MAX);
-  if (read <= target.partitions.size() || target.config.log_append_time()) return;
-  context.reporter().advice(
-      fmt::format(
-          "{} partitions are written into {} of topic '{}', so its timestamps may be out of order",
-          read, target.partitions.size(), target.name),
-      {"to read a time range from it, use --during START..END"});
-}
-
 }  // namespace
 
 GroupTransaction::GroupTransaction(SinkContext& context, Backend& backend)
@@ -84,10 +69,8 @@ Result<void> GroupTransaction::open() {
                           .timestamps = keeps_partition || group.stream || group.keep_metadata ||
                                         group.shape.timestamp_from,
                           .default_keeps_all = backend_.store() != nullptr};
-  const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
+  const auto open_output = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
-    if (likeness.timestamps && !producer->has_created(name))
-      advise_of_mixed_times(context_, sources, topic);
     return producer->open_topic(topic);
   };
   // Results are validated against the old producer's topics until all the new ones are open.
@@ -101,9 +84,9 @@ Result<void> GroupTransaction::open() {
   }
   if (group.to) {
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
-    TRY_ASSIGN(topic, open_like(*group.to, spec));
+    TRY_ASSIGN(topic, open_output(*group.to, spec));
     for (const std::string& name : group.other_outputs) {
-      TRY_ASSIGN(other_outputs[name], open_like(name, spec));
+      TRY_ASSIGN(other_outputs[name], open_output(name, spec));
     }
   }
   if (program_state_) TRY(program_state_->open(*producer, sources));

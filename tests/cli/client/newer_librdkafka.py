@@ -13,7 +13,7 @@ import search_path  # noqa: F401
 from consumer_members import FAST
 from fault_proxy import FaultProxy
 from harness import SLOW, SPOOL, Server, equal, eventually, main, spool
-from text_commands import run_ok
+from text_commands import run, run_ok
 from venv_packages import PACKAGES
 
 JOIN_GROUP, INIT_PRODUCER_ID, CONSUMER_GROUP_HEARTBEAT = 11, 22, 68
@@ -113,6 +113,16 @@ def test_a_static_member_waits_for_its_id(root):
     first.kill()
     check(16)
     equal(initialized, {b"first", b"second"})
+
+
+def test_a_wait_for_an_instance_id_is_reported_once(root):
+    fill(root, 0, 4)
+    member = ["consume", "t", "-g", "g", "-b", Server(root, *FAST).address, PROTOCOL, "-Xgroup.instance.id=one"]
+    Server.running.append(subprocess.Popen([SPOOL, *member, "-f"], stdout=subprocess.PIPE))
+    assert Server.running[-1].stdout.readline()
+    # Any other wait for partitions is reported after 10 seconds.
+    said = run(*member, "--timeout", "12s", status=124).stderr
+    equal((said.count("to release group.instance.id=one"), "to assign partitions" in said), (1, False))
 
 
 if __name__ == "__main__":

@@ -15,6 +15,8 @@ for time in '2024-01-15 10:00:00,250 UTC' '2024-01-15 12:00:00.25 +0200' 1705312
 	expect_ok
 	expect_out '10\n11\n'
 done
+run env TZ=UTC "$SPOOL" reset-offsets -g g -t t --to-datetime 2024-01-15T10:00Z --export -v
+grep -qx 'spool: the reset time is 2024-01-15 10:00:00.000 UTC' err || fail 'the time is not given once, in UTC'
 
 for age in 3h 90m 30m; do
 	spool produce recent --value $age --timestamp $age

@@ -6,7 +6,9 @@ import subprocess
 
 import search_path  # noqa: F401
 from fault_proxy import FaultProxy, delay, drop_request
-from harness import PATIENCE, SPOOL, Server, equal, main, spool
+from harness import PATIENCE, SPOOL, Client, Server, equal, main, spool
+from protocol_numbers import OFFSET_COMMIT
+from raw_requests import commit_body, error_of
 from text_commands import run_ok
 
 DESCRIBE_GROUPS = 15
@@ -88,6 +90,17 @@ def test_warning(root):
 
     start_member(*where, "-Xclient.id=spool-worker")
     equal(join(), "")
+
+
+def test_a_run_that_commits_warns_once(root):
+    spool(root, "produce", "t", "--partitions", "2", "--partitioner", "rr", input=b"1\n2\n3\n4\n")
+    server = Server(root)
+    for partition in 0, 1:
+        equal(error_of(Client(server).ask(OFFSET_COMMIT, 7, commit_body("t", 1, partition=partition))), 0)
+    where = ("-b", server.address, QUICK_REBALANCE)
+    start_member(*where, "-Xclient.id=billing")
+    said = run_ok("consume", "t", "-g", "g", "-c", "1", *where, XDG_STATE_HOME=root + "/state").stderr
+    equal((said.count("warning:"), "is in use by another application" in said), (1, True))
 
 
 if __name__ == "__main__":

@@ -59,6 +59,9 @@ def test_notices_on_a_terminal(root):
     assert "again: 4; unread offsets skipped: 3" in shown("reset-offsets -g g -t t --to-offset 5")
     for look in "--peek", "--commit never":
         equal(["does not exist" in shown(f"consume t -g {group} {look}") for group in ("g", "typo")], [False, True])
+    assert "does not exist" not in shown("consume t -g new --to out --dry-run")
+    run("reset-offsets -g g -t t --to-earliest -y")
+    assert "skipped" not in shown("reset-offsets -g g --undo")
 
 
 def test_a_peek_selects_a_time_range_among_the_unread_records(root):

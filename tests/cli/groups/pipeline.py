@@ -137,6 +137,29 @@ def test_a_broker_refuses_the_note(root):
         equal((found[group]["lag"], found[group]["last_commit"]), (0, None))
 
 
+def test_a_stage_merges_partitions_in_silence(root):
+    call = caller("-d", root)
+    spool(root, "produce", "wide", "--partitions", "3", "--partitioner", "rr", input=RECORDS)
+    call("topics create narrow")
+    equal(call("consume wide -g merge --to narrow").stderr, "")
+
+
+def test_an_undo_warns_only_of_records_that_were_read(root):
+    call = shop(root)
+
+    def undo_repeats():
+        return "twice" in call("reset-offsets -g total --undo").stderr
+
+    spool(root, "produce", "priced", input=RECORDS)
+    call("reset-offsets -g total -t priced --shift-by 2 -y")
+    equal(undo_repeats(), False)
+    call("consume priced -g total --to totals --pipe cat")
+    equal(undo_repeats(), True)
+    call("reset-offsets -g total -t priced --to-earliest -y")
+    call("reset-offsets -g total -t priced --to-latest -y")
+    equal(undo_repeats(), True)
+
+
 def test_affected_stages(root):
     local = shop(root)
     rewind = "reset-offsets -g price --all-topics --to-earliest"

@@ -163,6 +163,10 @@ spool --help >program
 spool consume --help >reading
 spool help >out && cmp program out
 spool help consume >out && cmp reading out
+sed -n '/^verbs of -F:$/,/^$/p' reading | cut -c1-30 | grep -o '%[^ ]*' >verbs
+[ "$(wc -l <verbs)" -ge 20 ] || fail 'the help lacks verbs of -F'
+echo x | spool produce formatted
+spool consume formatted -F "$(cat verbs)" >out
 run spool topics trim --help
 expect_plan
 grep -q '^usage: spool topics trim T \[OPTIONS\]$' out || fail 'no usage of trim'
