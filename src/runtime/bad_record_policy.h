@@ -16,7 +16,7 @@ enum class RecordFault : std::uint8_t {
   kMalformed,    ///< The input text is not a valid record.
   kUndecodable,  ///< --key-schema or --value-schema cannot decode it.
   kUntestable,   ///< --where has failed on it.
-  /// --jq has failed while its results are being printed, or --csv '*' got a non-object.
+  /// It cannot be printed: --jq has failed on it, or --csv '*' needs a JSON object.
   kUnprintable,
   /// Making the record to store has failed: in --jq, or on its key, timestamp or encoding.
   kTransform,
@@ -33,24 +33,25 @@ struct BadRecord {
 
 /// The options that concern bad records, and the decision that follows from them.
 struct BadRecordPolicy {
-  bool reads_text = false;   ///< The command is produce, whose input may be the record's only copy.
-  bool dead_letter = false;  ///< --dead-letter was given.
-  bool on_bad_skip = false;  ///< --on-bad skip was given.
-  bool skip_undecodable = false;
-  bool strict = false;
+  bool reads_text = false;        ///< True for produce, whose input may be the record's only copy.
+  bool dead_letter = false;       ///< --dead-letter was given.
+  bool on_bad_skip = false;       ///< --on-bad skip was given.
+  bool skip_undecodable = false;  ///< --skip-undecodable was given.
+  bool strict = false;            ///< --strict was given.
 
   enum class Action : std::uint8_t { kStop, kSkip, kDeadLetter };
-  /// Returns the action for a fault. By default that is kDeadLetter with --dead-letter, and
-  /// otherwise kStop. It is kSkip instead in these cases:
+  /// Returns the action for a fault. A record that is not skipped gets kDeadLetter with
+  /// --dead-letter, and otherwise kStop. The faults are skipped as follows:
   ///
-  /// - kMalformed, kTransform, kRefused: with --on-bad skip.
+  /// - kMalformed, kTransform, kRefused, kUntestable: with --on-bad skip.
   /// - kUndecodable: with --skip-undecodable.
-  /// - kUntestable: with --on-bad skip. In consume and replay, also without --dead-letter or with
-  ///   --strict.
   /// - kUnprintable: always.
   /// - kCommand: never.
   ///
-  /// Under --strict the result can still be kSkip, which RecordCounters::skip() turns into a stop.
+  /// Consume and replay also skip kUntestable by default, so that a search gets through a topic of
+  /// mixed values. --dead-letter turns that default off, unless --strict is given too.
+  ///
+  /// The caller passes a kSkip record to RecordCounters::skip(), which fails under --strict.
   [[nodiscard]] Action action(RecordFault fault) const;
   [[nodiscard]] bool stops(RecordFault fault) const { return action(fault) == Action::kStop; }
   [[nodiscard]] bool skips(RecordFault fault) const { return action(fault) == Action::kSkip; }

@@ -1,17 +1,17 @@
 #pragma once
-/// Decides when produce, consume or replay commits its offsets, transaction or checkpoint. It
-/// covers only timed commits. If further work must wait for a commit, the caller makes that commit
-/// at once.
+/// Decides when produce, consume or replay makes a timed commit of its offsets, transaction or
+/// checkpoint. A commit that further work depends on is not timed: the caller makes it at once.
 ///
 /// Each commit costs syncs or round trips, and some brokers throttle frequent ones, so commits are
 /// an interval apart. A command that has no more input waiting commits as soon as the interval
 /// since its last commit is over. A command with a backlog first works for an interval.
 ///
-/// In a pipeline, each command (a stage) reads the topic that another writes, and their waits would
-/// add up. So a stage that reads another's commits may commit early, in step with that stage. A
-/// token bucket makes it keep the interval on average. The first stage has no bucket, so its cycle
-/// is the interval plus the duration of a commit. That extra time refills the later stages'
-/// buckets.
+/// In a pipeline, each command (a stage) reads the topic that the previous stage writes. If each
+/// waited a full interval, the delays would add up. So a later stage may commit early, right after
+/// it has processed a commit of the previous stage. To keep the interval on average, it may be
+/// early only by time that it has saved up, by committing later than allowed (a token bucket). The
+/// first stage is never early, so its commits are an interval plus a commit's duration apart. That
+/// slack refills the buckets of the later stages.
 
 #include <algorithm>
 #include <cstdint>
@@ -19,13 +19,15 @@
 
 namespace spool {
 
-/// The caller reports its work and its commits, and asks wait_ms() when the next commit is due.
-/// The class has no clock: each `now` is the caller's time in milliseconds. It is not thread-safe.
+/// Call on_input() and on_work() as records are processed. Commit when wait_ms() returns 0, and
+/// then call on_commit(). Each `now` is the caller's time in milliseconds. The class is not
+/// thread-safe.
 class CommitPolicy {
  public:
+  /// The default interval between commits.
   static constexpr std::int64_t kIntervalMs = 250;
-  /// The interval with -f, where the next stage waits for each commit. Exactly-once Kafka Streams
-  /// uses the same.
+  /// The interval with --follow, where the next stage waits for each commit. Exactly-once Kafka
+  /// Streams uses the same.
   static constexpr std::int64_t kFollowingMs = 100;
   /// The markers of one transaction reach all of its partitions within about this time.
   static constexpr std::int64_t kMarkersMs = 15;
@@ -37,18 +39,18 @@ class CommitPolicy {
     bool partitioned = false;    ///< Several partitions are being read.
   };
 
-  /// `linger_ms` replaces kIntervalMs as the interval.
+  /// `linger_ms`, here and below, is an interval that replaces the default.
   explicit CommitPolicy(std::optional<std::int64_t> linger_ms = {})
       : interval_ms_(std::min(linger_ms.value_or(kIntervalMs), kIntervalMaxMs)),
         backlog_ms_(interval_ms_) {}
-  /// Returns the policy for the results of a stage or a program. `follows` stands for --follow
-  /// (-f).
+  /// Returns the policy for committing the results of a stage or a program: every 100 ms if
+  /// `follows` (--follow), and otherwise every 250 ms.
   [[nodiscard]] static CommitPolicy for_results(bool follows,
                                                 std::optional<std::int64_t> linger_ms) {
     return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : kIntervalMs));
   }
-  /// Returns the policy for the checkpoints of produce and replay. Without -f their interval is
-  /// longer, because no consumer expects their records promptly.
+  /// Returns the policy for the checkpoints of produce and replay: every 100 ms if `follows`, and
+  /// otherwise every 500 ms, because no consumer then expects the records promptly.
   [[nodiscard]] static CommitPolicy for_checkpoints(bool follows,
                                                     std::optional<std::int64_t> linger_ms) {
     return CommitPolicy(linger_ms.value_or(follows ? kFollowingMs : 2 * kIntervalMs));
@@ -56,6 +58,7 @@ class CommitPolicy {
 
   [[nodiscard]] std::int64_t interval_ms() const { return interval_ms_; }
 
+  /// Reports where the latest record came from, which shows whether this is a later stage.
   void on_input(Input input) { input_ = input; }
   /// Reports uncommitted work, finished or not. Only the first call after a commit has an effect.
   void on_work(std::int64_t now) { work_ms_ = work_ms_.value_or(now); }
@@ -86,9 +89,9 @@ class CommitPolicy {
   [[nodiscard]] bool was_idle_for(std::int64_t ms, std::int64_t now) const {
     return work_ms_.value_or(now) >= committed_ms_ + ms;
   }
-  /// Returns whether the input seems to be the commits of an earlier stage. Checkpoints in a
-  /// directory are not transactions, and librdkafka does not show which records are in one, so such
-  /// commits are recognized by the silence between them.
+  /// Returns whether the input seems to come from an earlier stage: it is transactional, or is a
+  /// topic whose records follow a pause. The pause is needed as a sign because checkpoints in a
+  /// directory are not transactions, and librdkafka does not show which records are transactional.
   [[nodiscard]] bool reads_commits(std::int64_t now) const {
     return input_.transactional || (input_.is_topic && was_idle_for(interval_ms_ / 2, now));
   }

@@ -24,8 +24,8 @@ struct JobProcesses {
   /// leaves the session.
   int shell = 0;
 
-  /// Finds the job's processes, stores them in `pids`, and sends each the signal (0 sends nothing).
-  /// Returns false if there are none. Processes that spool may not signal are left out.
+  /// Finds the job's processes, stores them in `pids`, and sends each the signal `number` (0 sends
+  /// nothing). Processes that spool may not signal are left out. Returns false if none is found.
   bool signal(int number);
   /// Sends SIGSTOP until no new process appears. Call it before killing the job, so that no process
   /// reacts to the death of another, or starts a child that would be missed.
@@ -35,7 +35,8 @@ struct JobProcesses {
 /// The handle of the guard, a helper process that outlives spool by a moment. When its socket to
 /// spool closes, even by SIGKILL, the guard kills the jobs that it still watches, and exits.
 ///
-/// Call start() first. The class is not thread-safe.
+/// Call start() to spawn the guard, and then watch() and forget() for each job. The class is not
+/// thread-safe.
 class JobGuard {
  public:
   JobGuard() = default;
@@ -45,16 +46,17 @@ class JobGuard {
   JobGuard& operator=(const JobGuard&) = delete;
 
   [[nodiscard]] Result<void> start();
-  /// Registers a job. Call it with a `pid` of 0 before the job starts, and with its pid afterwards.
-  /// The guard keeps a copy of `input`, the write end of the job's standard input, so that the job
-  /// cannot mistake spool's death for the end of its input.
+  /// Registers the job whose SPOOL_JOB is `id`. Call it twice: with a `pid` of 0 before the job
+  /// starts, and with the job's pid afterwards. `input` is the write end of the job's standard
+  /// input, or -1. The guard keeps a copy of it open, so that the job cannot mistake spool's death
+  /// for the end of its input.
   void watch(const std::string& id, int pid, int input = -1) const;
   /// Makes the guard close its copy of `input`, so that the job can see the end of its input.
   void close_input(const std::string& id) const { watch(id, kInputClosed); }
   /// Says that the job has ended, so that the guard leaves its remaining processes alone.
   void forget(const std::string& id) const { watch(id, kEnded); }
 
-  // A message to the guard may have these in place of a pid.
+  // forget() and close_input() send these to the guard in place of a pid.
   static constexpr int kEnded = -1;
   static constexpr int kInputClosed = -2;
 
@@ -63,9 +65,9 @@ class JobGuard {
   int pid_ = -1;  ///< The guard's pid.
 };
 
-/// Detects whether the jobs have received the same signal as spool. The canary is an idle process
-/// in spool's process group. If a signal has ended it too, that signal went to the whole process
-/// group or service, as from a terminal or systemd, and so to the jobs.
+/// Tells whether a signal that spool has received also reached the jobs. start() creates the
+/// canary, an idle process in spool's process group. If a signal ends the canary too, it was sent
+/// to the whole process group or service, as by a terminal or systemd, and so also to the jobs.
 class SignalCanary {
  public:
   SignalCanary() = default;
@@ -74,8 +76,8 @@ class SignalCanary {
   SignalCanary& operator=(const SignalCanary&) = delete;
 
   [[nodiscard]] Result<void> start();
-  /// Returns whether a signal has ended the canary. The first call ends it in any case, so later
-  /// calls repeat the first answer.
+  /// Returns whether a signal has ended the canary. Call it once spool has received a signal: the
+  /// first call makes the canary exit, and later calls repeat the first answer.
   [[nodiscard]] bool was_signalled();
 
  private:

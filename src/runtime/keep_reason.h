@@ -11,15 +11,17 @@
 
 namespace spool {
 
-/// In the comments below, "it" is the loaded file. Resume files have these numbers, so they must
-/// not change. Released versions reject a number above 15, so a further reason must be saved
-/// separately, as kNoData is. Each value needs a row in keep_reason.cc.
+/// In the comments below, "it" is the loaded file.
+///
+/// Resume files store these numbers, so they must not change. Released versions reject a number
+/// above 15, so a further reason must be saved separately, as kNoData is. Each value needs a
+/// KeepReasonRow in keep_reason.cc.
 enum class KeepReason : std::uint8_t {
   kNone = 0,
-  kHeaderOnly = 1,         ///< All its text was skipped as a header. A later row clears this.
+  kHeaderOnly = 1,         ///< It has only a CSV header. A later data row clears this.
   kSkippedRecord = 2,      ///< A bad record was skipped.
-  kPartialDeadLetter = 3,  ///< A dead letter lacks a part of its record, or a JSON array its end.
-  kGuessedForm = 4,        ///< spool had to guess at its header or its quotes.
+  kPartialDeadLetter = 3,  ///< A dead letter is incomplete, or a JSON array has no end.
+  kGuessedForm = 4,        ///< spool had to guess at its CSV header or its quoting.
   kDroppedField = 5,       ///< --json has left out a field of an input record.
   kEncoding = 6,           ///< It seems to have the wrong encoding.
   kExpired = 7,            ///< A record is older than the topic's retention.
@@ -31,9 +33,9 @@ enum class KeepReason : std::uint8_t {
   kVanishedFailure = 12,
   kMistypedFilter = 13,  ///< --where or --jq seemed to be mistyped.
   kOversized = 14,       ///< Its load exceeded the topic's retention.bytes.
-  kSeveral = 15,         ///< It has a reason that --after move accepts, and one that it does not.
-  /// It gave no records, and lacks what --where or --jq needs. Later text can clear this, so it is
-  /// saved separately, as TrackedFile::lacks_data.
+  kSeveral = 15,         ///< Two reasons that stricter() has merged into a permanent one.
+  /// It gave no records, and none of its input had a field or pattern that --where or --jq needs.
+  /// Later text can clear this reason, so it is saved separately, as TrackedFile::lacks_data.
   kNoData = 16,
   kLast = kNoData,
 };
@@ -43,12 +45,12 @@ struct KeepReasonRow {
   /// What must happen before --after may remove the file. A later rank is stricter.
   enum class Rank : std::uint8_t {
     kNone,
-    kUntilRow,        ///< A row must follow the header.
+    kUntilRow,        ///< A data row must follow the header.
     kUntilRetained,   ///< The topic's retention.ms must cover the file's records.
-    kUntilItFits,     ///< The topic's retention.bytes must cover them.
+    kUntilItFits,     ///< The topic's retention.bytes must cover the file's records.
     kUntilConfirmed,  ///< The user must confirm the header with --skip-lines.
-    /// --after move accepts the file, but --after delete does not. The missing text was left out by
-    /// the user's own options, such as --on-bad skip.
+    /// --after may move the file, but not delete it. The missing text was left out by the user's
+    /// own options, such as --on-bad skip.
     kUntilMoved,
     kPermanent,  ///< --after never removes the file.
   };
@@ -58,10 +60,12 @@ struct KeepReasonRow {
   std::string_view reason;  ///< This text completes "the file stays, because".
 };
 
+/// Returns the rank and the message of a reason.
 [[nodiscard]] const KeepReasonRow& row_of(KeepReason keep_reason);
-/// Merges two reasons into one. Returns the one with the higher rank, or `first` if the ranks are
-/// equal. There is one exception: a kUntilMoved reason with a lower one that also blocks --after
-/// move (kUntilRetained, kUntilItFits or kUntilConfirmed) gives kSeveral, so the file stays.
+/// Merges two reasons of one file. Returns the one with the higher rank, or `first` on a tie.
+///
+/// kUntilMoved with kUntilRetained, kUntilItFits or kUntilConfirmed gives kSeveral instead.
+/// Otherwise --after move would accept the file, although the lower rank forbids that.
 [[nodiscard]] KeepReason stricter(KeepReason first, KeepReason second);
 /// Returns whether --after move accepts a file despite this reason. It is false for kNone.
 [[nodiscard]] inline bool allows_move(KeepReason keep_reason) {

@@ -3,9 +3,11 @@
 /// the output of --summary and a part of the reports of --name. This class also reports skipped and
 /// lost records, and turns them into errors under --strict.
 ///
-/// Invariant: a record is counted once by count_read(), and is then pending. It is either completed
-/// once, or given back to be read again. It is completed when it is written, processed by a
-/// program, filtered, skipped or dead-lettered. Records that vanished unread are lost.
+/// Invariant: count_read() makes a record pending. Exactly one of these then happens to it:
+/// - It is completed, by write(), process(), filter(), skip() or dead_letter().
+/// - It is given back, by give_back(), because it will be read and counted again.
+///
+/// Records that vanished before they were read are never pending, and count as lost.
 
 #include <array>
 #include <atomic>
@@ -31,24 +33,25 @@ namespace spool {
 /// use.
 ///
 /// One thread counts, and any thread may call totals(). A background thread prints the counts on
-/// SIGUSR1. To avoid a flood, only the first record of each Cause gets a message of its own (with
-/// -v, each does). The others go into a tally, which that thread prints every 5 to 300 seconds.
+/// SIGUSR1. To avoid a flood of messages, only the first record of each Cause gets its own, unless
+/// --verbose is given. The other records are summed up in a tally, which the background thread
+/// prints every 5 to 300 seconds.
 class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
  public:
   /// Why a record was left out. The values index a table of texts.
   enum class Cause : std::uint8_t {
-    kNotJson,
+    kNotJson,      ///< The value is not JSON.
     kWrongType,    ///< --where or --jq has failed on the value.
     kNoObject,     ///< --csv '*' needs a JSON object.
     kUndecodable,  ///< The schema cannot decode it.
     kKeyless,      ///< --last-per-key needs a key.
-    kBadInput,
-    kDeadLetter,  ///< Only report_dead_letter() uses this.
-    kLost,        ///< Only lose() uses this.
+    kBadInput,     ///< Any other bad record.
+    kDeadLetter,   ///< Only report_dead_letter() uses this.
+    kLost,         ///< Only lose() uses this.
   };
   struct Totals {
-    std::int64_t read = 0;       ///< The completed records. It does not include `pending`.
-    std::int64_t written = 0;    ///< The records written, or with a program its results.
+    std::int64_t read = 0;       ///< The records that were read and completed, so not `pending`.
+    std::int64_t written = 0;    ///< The records written. With a program, the count of its results.
     std::int64_t processed = 0;  ///< The records that a program has completed, minus `dropped`.
     std::int64_t filtered = 0;
     std::int64_t skipped = 0;
@@ -63,7 +66,7 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
     bool strict = false;
     bool verbose = false;
     bool has_program = false;
-    /// Prints a line of JSON, which has its line end. It is empty without --summary.
+    /// Prints the JSON of --summary, which is given with its newline. Unset without --summary.
     std::function<void(std::string_view)> print_summary;
   };
 
@@ -78,7 +81,8 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   /// Prints the last tallies and the summary of the active counters. Further calls do nothing.
   static void end();
   [[nodiscard]] bool strict() const { return options_.strict; }
-  /// Sets what SIGUSR1 prints before the summary, for --exec. It runs on the background thread.
+  /// Sets what SIGUSR1 prints before the summary, for --exec. `print` runs on the background
+  /// thread.
   void set_status(std::function<void()> print) {
     const std::lock_guard guard(status_mutex_);
     print_status_ = std::move(print);
@@ -94,7 +98,8 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   void give_back_pending() { give_back(totals().pending); }
   /// Completes records that were stored or printed without a program.
   void write(std::int64_t records = 1) { copied_.add(records); }
-  /// Corrects the count of written records, or of a program's results, to what the target has.
+  /// Overwrites Totals::written. Use it when the target has another number of records than was
+  /// counted, as after a failed write or an aborted transaction.
   void set_written(std::int64_t records) {
     Counter& written = options_.has_program ? results_ : copied_;
     written.add(records - written.get());
@@ -104,11 +109,11 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
     processed_.add(records);
     results_.add(results);
   }
-  /// Moves records from `processed` to `filtered`, after --jq has given no result for them.
+  /// Recounts records as filtered that process() has counted, because --jq gave no result for them.
   void drop(std::int64_t records) { dropped_.add(records); }
   void filter(std::int64_t records = 1) { filtered_.add(records); }
   void dead_letter(std::int64_t records = 1) { dead_lettered_.add(records); }
-  /// Prints the message about a dead letter, or adds it to the tally. Call dead_letter() as well.
+  /// Reports a dead letter, at once or in the tally. Only dead_letter() counts it, so call both.
   void report_dead_letter(Diagnostic what) {
     report_or_tally(Cause::kDeadLetter, 1, std::move(what.text), std::move(what.hints), false);
   }
@@ -118,12 +123,14 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
 
   /// Completes a record as skipped, and reports it. `why` must name the record's position.
   [[nodiscard]] Result<void> skip(Cause cause, Error why);
-  /// Counts the offsets [from, to) of a source partition as lost, and reports `message` unless it
-  /// is empty. If `from` lies in the partition's last lost range, the overlap is not counted again.
+  /// Counts the offsets [from, to) of an input partition as lost, and reports `message` unless it
+  /// is empty. `partition` is its name for messages. A reader that starts over may find its last
+  /// gap again; those offsets count only once.
   [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
                                   const std::string& message);
-  /// Counts damaged or missing offsets of a target as lost, once and without a message. It uses the
-  /// active counters, and does nothing if there are none. Any thread may call it.
+  /// Counts the offsets [from, to) of a partition that is being written as lost, because they are
+  /// damaged or missing. Each gap counts once, and gets no message. Any thread may call it. It does
+  /// nothing if no counters are active.
   [[nodiscard]] static Result<void> lose_stored(const std::string& partition, Offset from,
                                                 Offset to);
   /// Counts and reports an input file that is skipped entirely, or with an unknown number of its

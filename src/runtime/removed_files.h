@@ -1,9 +1,11 @@
 #pragma once
 /// Remembers the last files that `produce --after` has deleted or moved, so that produce can warn
-/// if one arrives again with the same name and text.
+/// if one arrives again with the same name and text. Only files that had records are remembered:
+/// produce does not add an empty file, or one with only a CSV header.
 ///
-/// The files are saved in the checkpoint's note that begins with `options`. Each is a word
-/// `removed=NAME,SIZE,CRC`, with the three fields of File. Older releases ignore these words.
+/// The files are saved in the checkpoint, as extra words in the note that lists the job's options.
+/// Each word is `removed=NAME,SIZE,CRC`, with the three fields of File. Older releases ignore these
+/// words.
 
 #include <cstdint>
 #include <deque>
@@ -28,7 +30,7 @@ class RemovedFiles {
 
   /// Returns the files as words for the note, each with a blank before it.
   [[nodiscard]] std::string words() const;
-  /// Adds the file that one of those words describes. It ignores any other word.
+  /// Adds the file that a `removed=` word of the note describes. Other words are ignored.
   void parse_word(std::string_view word);
 
  private:

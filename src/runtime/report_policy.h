@@ -4,15 +4,16 @@
 ///
 /// - Errors, warnings and answers (lines that the user asked for) are always printed.
 /// - Events (unusual, but handled) are printed unless --quiet is given.
-/// - Routine messages (normal outcomes) are printed on a terminal or with -v, unless --quiet.
-/// - Advice (on how the command is written) is like a routine message, but a job's first run prints
-///   it even without a terminal. Repeats of the same advice are dropped. To bound the memory, the
-///   remembered texts are forgotten whenever there are 1,000.
-/// - Details are printed only with -v.
+/// - Routine messages (normal outcomes) are printed on a terminal or with --verbose, unless --quiet
+///   is given.
+/// - Advice (on how the command is written) is printed like a routine message, and also in a job's
+///   first run without a terminal. The same text is not repeated, until 1,000 texts are remembered
+///   and all are forgotten.
+/// - Details are printed only with --verbose.
 ///
 /// A first run is one that begins without a saved position and reads records. Most advice comes up
-/// before that is known, so advice that depends on it is held until note() decides. If the run
-/// never reads a record, the held advice is not printed.
+/// before that is known. Such advice is held back until note() tells which kind of run this is. If
+/// note() is never called, the held advice is not printed.
 
 #include <cstdint>
 #include <functional>
@@ -32,7 +33,7 @@ class ReportPolicy final : public Reporter::Sink {
     bool quiet = false;
     bool verbose = false;
     bool terminal = false;  ///< Standard error is a terminal.
-    /// The command saves its position in a group or a resume file. Any other command counts as a
+    /// The command saves its position in a group or a resume file. If false, every run counts as a
     /// first run.
     bool saves_position = false;
   };
@@ -41,11 +42,13 @@ class ReportPolicy final : public Reporter::Sink {
 
   /// Begins a command, and forgets all earlier advice.
   void configure(const Options& options);
+  /// Prints the diagnostic, holds it back or drops it, by the rules above.
   void report(const Diagnostic& diagnostic) override;
   /// Returns whether a diagnostic of this level would be printed or held.
   [[nodiscard]] bool shows(Level level) const override;
-  /// Decides whether this is a first run. kHasReadRecords makes it one, and prints the held advice.
-  /// kHasSavedPosition makes it a later run, and drops that advice. Only the first call counts.
+  /// Tells whether this is a first run. Only the first call after configure() counts.
+  /// - kHasReadRecords: it is a first run, so the held advice is printed.
+  /// - kHasSavedPosition: it is a later run, so the held advice is dropped.
   void note(JobFact fact) override;
 
  private:

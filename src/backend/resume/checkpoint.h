@@ -2,10 +2,10 @@
 /// The contents of the file of `produce --resume` and `replay --resume`, and their conversion to
 /// and from text. ResumeFile locks and saves that file; spool-formats(5) has its syntax.
 ///
-/// A checkpoint says how far each source is stored in the target. It also has witnesses from both
-/// sides, so that a later run can tell whether either has lost records. The sources of replay are
-/// partitions. Those of produce are files: each is numbered like a partition, and an offset counts
-/// its records.
+/// A checkpoint says how far each source is stored in the target. It also has witnesses of the
+/// sources and of the target, so that a later run can tell whether either has lost records. The
+/// sources of replay are partitions. The sources of produce are files: a file's number stands in
+/// for the partition, and a record's number in the file for the offset.
 
 #include <cstdint>
 #include <map>
@@ -30,7 +30,7 @@ enum class ResumeKind : std::uint8_t { kReplay, kProduce };
 /// Identifies a record that a log had, so that a later run can check that it is still there.
 struct Witness {
   Offset offset;
-  /// The record's record_checksum() or source_checksum(), or the producer ID that labels its batch.
+  /// A checksum of the record, or else the producer ID in the label of its batch.
   std::uint64_t value = 0;
   bool operator==(const Witness&) const = default;
 };
@@ -46,24 +46,24 @@ void append_note_text(std::string_view text, std::string& note);
 /// The half of a checkpoint that says how far the input is stored. The command fills it in.
 struct InputProgress {
   struct Source {
-    TopicPartition at;
+    TopicPartition at;       ///< The source partition, or the number of a file.
     std::optional<Uuid> id;  ///< The source's topic ID, if it is known.
     /// In a directory, this producer ID labels the source's batches, so that a rerun can find them.
     std::int64_t producer_id = 0;
     Offset next;                       ///< Everything below this offset is in the target.
-    std::optional<Witness> last = {};  ///< A record that was read from the source.
-    /// Marks a pseudo-source without a topic, whose offsets number a program's results in a
-    /// directory.
+    std::optional<Witness> last = {};  ///< A record that was read, to detect a changed source.
+    /// True for an entry that stands for a program's results instead of an input. It has no topic,
+    /// and its offsets number the results, so that their batches in a directory can have labels.
     bool is_results = false;
     bool operator==(const Source&) const = default;
   };
-  /// Describes sealed results of which the target has only a part. Results are sealed when they are
-  /// complete and synced in the results file, beside the resume file.
+  /// Says how far a program's sealed results are stored, while the target has only a part of them.
+  /// They wait in the results file, beside the resume file.
   struct Held {
     std::int64_t stored = 0;  ///< So many entries of the results file are in the target.
     std::uint32_t seal = 0;   ///< The checksum that identifies the contents of that file.
   };
-  /// The progress of the user's program, in a run that has not ended at a checkpoint.
+  /// What the user's program has done, for the next run to continue if this one is interrupted.
   struct Program {
     /// For each source, the last input record whose results are stored. The key is an index into
     /// `sources`. The entry is left out once Source::next has passed that record.
@@ -77,8 +77,8 @@ struct InputProgress {
   SharedList<Source> sources;
   std::optional<Program> program;
   Notes notes;  ///< Lines of printable ASCII, in which the command saves its own state.
-  /// The run has done all that it was asked for, so the next one may choose partitions anew. This
-  /// field is not saved; the file shows it only through TargetProgress::unfinished().
+  /// The run has done all that it was asked for, so the next run need not send records to the same
+  /// partitions as this one. This field is not saved; TargetProgress::unfinished() shows it.
   bool ended = false;
 
   [[nodiscard]] const Source& source(std::int32_t number) const {
@@ -92,7 +92,7 @@ struct InputProgress {
 struct TargetProgress {
   struct Target {
     std::optional<Uuid> id;  ///< The topic ID, if it is known.
-    bool keep = false;       ///< Records keep their source's partition, instead of going by key.
+    bool keep = false;       ///< Records keep their partition number, instead of going by key.
     /// The number of partitions that an unfinished run chose from, or 0. The next run must use the
     /// same number, so that each record goes to the same partition again.
     std::int32_t partitions = 0;
@@ -106,15 +106,15 @@ struct TargetProgress {
   };
   std::map<std::string, Target> targets;  ///< The key is the topic's name.
   std::map<TopicPartition, End> ends;
-  /// Set if a run was interrupted in a directory, and the job then moved to a cluster. These are
-  /// the ends in that run's checkpoint. They are kept until a new checkpoint covers the records
-  /// that the interrupted run stored beyond them.
+  /// Where to search for records that no checkpoint covers, after a job has moved from a directory
+  /// to a cluster. If the last run in the directory was interrupted, these are the end offsets of
+  /// its checkpoint. They are cleared once a new checkpoint covers the records beyond them.
   std::map<TopicPartition, Offset> unsaved;
   std::int64_t count = 0;  ///< The number of records that all runs stored below the ends.
 
   /// Returns whether the run that saved this had not finished, as when it was killed or failed.
   [[nodiscard]] bool unfinished() const;
-  /// Makes unfinished() false, which lets the next run choose partitions anew.
+  /// Makes unfinished() false, so that the next run may use another number of partitions.
   void finish();
 };
 
@@ -129,14 +129,14 @@ struct ResumeState {
   ResumeKind kind = ResumeKind::kReplay;
   bool legacy = false;  ///< The file had an old version, which has no witnesses or topic IDs.
   ResumePoint done;     ///< The checkpoint that is known to be stored.
-  // The next two stay as they were read. The ResumeFile has their current values.
-  std::set<std::string> advised;  ///< The keys of ResumeFile::advise_once().
+  // The next two are not updated after parsing. The ResumeFile has their current values.
+  std::set<std::string> advised;  ///< The keys of the advice that the job has printed.
   std::set<SavedFact> facts;
 
   /// In a directory, the next new source gets this producer ID.
   std::int64_t next_producer_id = 0;
 
-  /// It is empty unless the target is a cluster.
+  /// The job's transactional ID. It is empty unless the target is a cluster.
   std::string transactional_id;
 
   // The remaining fields are for a cluster, and for the transactions of produce in a directory.
@@ -144,10 +144,12 @@ struct ResumeState {
   /// The producer that sent the transaction of `pending`, or else the last transaction, or -1.
   std::int64_t producer_id = -1;
   std::int16_t producer_epoch = -1;
-  /// The number of committed transactions. It is set only if each has its own producer epoch.
+  /// The number of the job's committed transactions, which reveals an outdated resume file. It is
+  /// set only if each transaction has its own producer epoch.
   std::optional<std::int64_t> commits;
-  /// The checkpoint that replaces `done` if the transaction was committed. It is saved before the
-  /// commit is sent, so after a kill the next run must find out which of the two holds.
+  /// The checkpoint of a transaction that is being committed. It is saved before the commit is
+  /// sent. After a kill, the next run finds out whether the commit took effect. If so, `pending`
+  /// replaces `done`, and otherwise it is dropped.
   std::optional<ResumePoint> pending;
 };
 
@@ -160,13 +162,15 @@ enum class JobOverlap : std::uint8_t {
 
 /// Returns "replay" or "produce job", for messages.
 [[nodiscard]] std::string_view job_of(ResumeKind kind);
-/// Returns false if a topic's `saved` ID and its current `id` are both known and differ. If no ID
-/// was saved, it also sets `saved` to `id`.
+/// Checks that a topic was not replaced: returns false if its `saved` ID and its current `id` are
+/// both known and differ. If no ID was saved, it also sets `saved` to `id`.
 [[nodiscard]] bool matches_saved_id(std::optional<Uuid>& saved, const std::optional<Uuid>& id);
 
-/// Returns the text of a resume file, with its checksum. The arguments `advised` and `facts` are
-/// used in place of the fields of `state`. With a `base`, the text is only an update, which omits
-/// the sources and notes that equal those of `base`. Append it to a file that begins with `base`.
+/// Returns the text of a resume file, with its checksum. `advised` and `facts` are written in place
+/// of the fields of `state` with those names.
+/// - If `base` is null, the text is a whole file.
+/// - Otherwise the text is an update, to be appended to a file whose first state has the input
+///   `base`. The update omits the sources and notes that equal those of `base`.
 [[nodiscard]] std::string format_resume_state(const ResumeState& state,
                                               const InputProgress* base = nullptr,
                                               std::set<std::string> advised = {},

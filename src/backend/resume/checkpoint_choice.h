@@ -1,8 +1,8 @@
 #pragma once
 /// Decides where a `produce --resume` or `replay --resume` continues if its resume file is missing.
-/// The target may have copies of that file: as files in its log directory, or as records that the
-/// nodes of a cluster have saved in a topic. The caller collects the copies, this code chooses
-/// without any I/O, and choice_actions.h carries out the choice.
+/// The target may have copies of that file: mirrors and offers in its log directory, or records
+/// that the nodes of a cluster have saved in the topic __spool_jobs. The caller collects the
+/// copies, choose_checkpoint() chooses without any I/O, and act_on_choice() carries out the choice.
 ///
 /// Invariant: a job never starts from the beginning without a warning if
 /// - the target has a checkpoint for the job that was restored from a backup,
@@ -21,7 +21,7 @@ namespace spool {
 /// The facts that the choice depends on.
 struct CheckpointSearch {
   std::string resume_path;                  ///< The absolute path of the job's resume file.
-  std::vector<CheckpointCopy> copies = {};  ///< The copies with the job's target, under any path.
+  std::vector<CheckpointCopy> copies = {};  ///< The copies of all jobs with the same target.
   /// The nodes of the directory's cluster. It is unset for a standalone directory.
   std::optional<BrokersFile> cluster = {};
   bool has_quorum = true;  ///< This node is in touch with a quorum, so `cluster` is current.
@@ -29,39 +29,41 @@ struct CheckpointSearch {
 
   /// Returns the ID of this node's directory, or nullopt for a standalone directory.
   [[nodiscard]] std::optional<Uuid> own_directory() const;
-  /// Returns whether the copy is a file in this directory, or a record that this node has saved.
+  /// Returns whether the copy is a mirror, an offer, or a record that this node has saved.
   [[nodiscard]] bool is_own(const CheckpointCopy& copy) const;
-  /// Returns whether the node that saved a record is down, replaced or removed. For a standalone
-  /// directory, the nodes of its former cluster all count as lost.
+  /// Returns whether the node that saved `record`, a copy in __spool_jobs, is "lost": down,
+  /// replaced or removed. For a standalone directory, all nodes of its former cluster are lost.
   [[nodiscard]] bool is_lost(const CheckpointCopy& record) const;
 };
 
 struct CheckpointChoice {
-  /// Each comment gives the situation that leads to the action. The two that continue a job from a
-  /// copy are kUseOffer and kTakeOver. The actions named kStart... start from the beginning, and
-  /// all but kStart warn. The others refuse to start.
+  /// What the job does. Each comment below gives the situation that leads to the action.
+  /// - kUseOffer and kTakeOver continue the job from a copy.
+  /// - kStart starts from the beginning. The other kStart... actions do so with a warning.
+  /// - The rest refuse to start, unless --resend-doubtful is given.
   enum class Action : std::uint8_t {
     kUseOffer,  ///< This directory has the job's checkpoint from a restored backup.
-    /// The job is new. Or it last ran in this directory, but stored none of the present input.
+    /// No copy concerns the job, or this directory's own copy covers none of the present input.
     kStart,
-    kTakeOver,     ///< One lost node has saved the job's checkpoint.
-    kStartBeside,  ///< A running node has a separate job with the same path.
+    kTakeOver,     ///< Exactly one lost node has saved the job's checkpoint.
+    kStartBeside,  ///< Another running node has a job with the same resume path.
     kStartAgain,   ///< The job's resume file was deleted, and it had stored the same input.
     /// A duplicate job exists, but cannot be continued: it has another program, uses --cursor-from,
     /// has lost its resume file, or is on another running node.
     kStartBesideDuplicateJob,
-    /// Another node has saved the job, and without a quorum that node's state is unknown.
+    /// Another node has saved the job, and without a quorum it is unknown whether that node runs.
     kNoQuorum,
     kOfferElsewhere,  ///< A running node has the job's checkpoint from a restored backup.
     kSeveralLost,     ///< Several lost nodes had a job with this path.
     kTakenOver,       ///< A running node has taken the job over from this one.
     kSilentNode,      ///< The node that has the job does not answer, but is not yet known as down.
-    kDuplicateJob,    ///< A duplicate job can be continued instead.
+    kDuplicateJob,    ///< A duplicate job exists, which the user should continue instead.
   };
   Action action = Action::kStart;
   /// The copies that the action is about. They point into the CheckpointSearch.
   std::vector<const CheckpointCopy*> copies = {};
-  /// Restored checkpoints with other resume paths, to warn of if the job starts from the beginning.
+  /// Checkpoints from a backup that have other resume paths. A job that starts from the beginning
+  /// warns of them, because one may be its own.
   std::vector<const CheckpointCopy*> unused = {};
 };
 

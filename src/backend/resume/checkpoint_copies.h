@@ -16,7 +16,7 @@ namespace spool {
 struct CheckpointCopy {
   enum class Place : std::uint8_t {
     kOffer,   ///< A file that a restore has put in the directory, for the job's next start.
-    kMirror,  ///< A file in the directory that the job keeps up to date; see JobMirror.
+    kMirror,  ///< A file in the directory that the running job keeps up to date.
     kRecord   ///< A record in the topic __spool_jobs, saved by a job on a cluster's node.
   };
   Place place = Place::kMirror;
@@ -24,40 +24,43 @@ struct CheckpointCopy {
   JobFile file = {};     ///< The resume file's path, targets and text.
   // The next two identify the node that saved a kRecord.
   std::int32_t node = -1;
-  Uuid directory = {};
+  Uuid directory = {};  ///< The ID of that node's log directory.
   // The next four come from the checkpoint, and keep their defaults if it cannot be parsed.
   std::optional<std::int64_t> moved_from = {};  ///< The job's ID before it moved to a cluster.
-  std::int64_t stored = 0;  ///< The number of stored records, with those of a pending checkpoint.
+  std::int64_t stored = 0;  ///< The records stored, including an unconfirmed transaction's.
   std::set<SavedFact> facts = {};
   bool has_cursor = false;  ///< The job has --cursor-from.
   // The last three compare the copy with a starting job whose resume file is missing. They are set
   // only if both resume files have the same name, in whatever folder.
-  JobOverlap overlap = JobOverlap::kOtherInput;
+  JobOverlap overlap = JobOverlap::kOtherInput;  ///< Whether they share input and options.
   bool has_same_program = false;
   bool was_file_deleted = false;  ///< The copy's resume file is missing or empty on this machine.
 
+  /// Makes a kOffer or a kMirror, as `name` says, and parses its checkpoint.
   [[nodiscard]] static CheckpointCopy of_file(const JobFileName& name, JobFile file);
+  /// Makes a kRecord for the job with the ID `job`, and parses its checkpoint.
   [[nodiscard]] static CheckpointCopy of_record(std::int64_t job, ReplicatedJob record);
   /// Sets only `job` and the fields that come from the checkpoint.
   [[nodiscard]] static CheckpointCopy of_state(const ResumeState& state);
 
   /// Returns whether the copy comes from a backup, and no job has saved it since.
   [[nodiscard]] bool is_restored() const { return file.taken.has_value(); }
-  /// Returns whether this copy is a later state of the same job as `earlier`. This copy must be a
-  /// kRecord that is not restored, and one of these must hold:
-  /// - The job has moved to a cluster since `earlier`.
-  /// - The job has stored more records since `earlier`.
-  /// - `earlier` is restored.
+  /// Returns whether this copy is a later state of the same job as `earlier`. Only a kRecord that
+  /// is not restored can be one. It is later in any of these cases:
+  /// - It was saved after the job of `earlier` moved to a cluster.
+  /// - It counts more stored records than `earlier`.
+  /// - `earlier` comes from a backup.
   [[nodiscard]] bool continues(const CheckpointCopy& earlier) const;
 };
 
-/// Returns the copies that no other has replaced, in their given order. `node_directory` is the
-/// directory's ID, or nullopt if it is standalone.
+/// Returns pointers to the copies that are not out of date, in their given order. `node_directory`
+/// is the ID of this node's directory, or nullopt if it is standalone. These are out of date:
 ///
-/// - A copy is replaced by one that continues() it. Offers in a standalone directory are exempt.
-/// - A kRecord is replaced by a mirror or an offer with the same job ID.
-/// - A kRecord is also replaced by a mirror or an offer with the same path and target, if this node
-///   saved the record or the directory is standalone.
+/// - A copy that another continues(). But an offer in a standalone directory always stays, because
+///   the restore is newer than any kRecord there.
+/// - A kRecord, if a mirror or an offer has the same job ID.
+/// - A kRecord of this node, if a mirror or an offer has the same resume path and target. In a
+///   standalone directory, this applies to the kRecords of any node.
 [[nodiscard]] std::vector<const CheckpointCopy*> latest_copies(
     const std::vector<CheckpointCopy>& copies, const std::optional<Uuid>& node_directory);
 

@@ -7,10 +7,13 @@
 
 namespace spool {
 
-/// Carries out any action but kUseOffer, which the caller handles. Returns true if `file` now has
-/// the checkpoint of a lost node, and must be opened again. Returns false if the job starts from
-/// the beginning. If the choice is not to start, it fails with Errc::kConflict, unless
-/// --resend-doubtful overrides that.
+/// Carries out `choice` for the job's empty resume file, `file`. The action must not be kUseOffer,
+/// which the caller handles itself.
+/// - Returns true if `file` has adopted the checkpoint of a cluster node that is down or was
+///   replaced. The file must then be opened again.
+/// - Returns false if the job starts from the beginning.
+/// - Fails with Errc::kConflict if the choice is not to start. With --resend-doubtful, it returns
+///   false instead.
 [[nodiscard]] Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file);
 
 /// Warns of each restored checkpoint in `choice.unused`. Call it when a job starts from the

@@ -1,12 +1,14 @@
 #pragma once
 /// Keeps a copy of a --resume file, called its mirror, in the target's log directory, so that a
-/// backup of that directory includes the job's checkpoint. A program's sealed results, which are
-/// complete and wait in a file to be stored, are mirrored too. ResumeFile calls it for each save.
+/// backup of that directory includes the job's checkpoint. The file of a program's sealed results
+/// is mirrored too. ResumeFile calls this class for each save.
 ///
 /// Each change is mirrored before the job acts on it. So a snapshot of the logs and the mirror
 /// looks like the state after a kill, and a run can continue from it. The mirror is rarely synced,
-/// because each start writes it anew. A failed write does not stop the job, but removes the
-/// outdated copy. Only the first failure is reported.
+/// because each run writes it anew.
+///
+/// If a write fails, the outdated mirror is removed and the job goes on. Only the first failure is
+/// reported. The next save tries again, unless permission was denied.
 
 #include <atomic>
 
@@ -18,7 +20,7 @@ namespace spool {
 /// Returns the path by which a mirror names its resume file. Symbolic links are not resolved,
 /// because they may lead to another disk once the first is lost.
 [[nodiscard]] std::string absolute_resume_path(const ResumeOptions& options);
-/// Returns the path and the targets for a mirror's header. JobFile::checkpoint stays empty.
+/// Returns a mirror's header: the resume path and the target topics. JobFile::checkpoint is empty.
 [[nodiscard]] JobFile job_file_of(const ResumeOptions& options, const ResumeState& state);
 
 /// One thread may mirror checkpoints while another mirrors results. The arguments of the
@@ -27,14 +29,16 @@ class JobMirror {
  public:
   JobMirror(const LogEnv& env, ResumeFile& file);
 
-  /// Removes the copies that earlier jobs with the same path and target have left. Call it before
-  /// the resume file is replaced. Only the first call acts, and only if this job is new or has
-  /// --resend-doubtful or --skip-doubtful.
+  /// Removes the mirrors and offers that earlier jobs with the same resume path and target have
+  /// left, so that a later run cannot confuse them with this job's. Call it before the resume file
+  /// is replaced. It acts at most once, and only if this job is new or has --resend-doubtful or
+  /// --skip-doubtful.
   void remove_predecessors(const ResumeState& state);
   /// Replaces the mirror atomically. `text` is the whole resume file, which holds `state`.
   void replace(const ResumeState& state, std::string_view text);
-  /// Returns whether the next save may use append(). It must use replace() if the mirror's header
-  /// is out of date, the mirror was removed or changed, or a failed write is worth trying again.
+  /// Returns true if the save of `state` may use append(), and false if it needs replace(). It
+  /// needs replace() if the targets have changed, if another process has removed or changed the
+  /// mirror, or to retry after a failed write.
   [[nodiscard]] bool can_append(const ResumeState& state);
   /// Appends the update that was appended to the resume file. After a failure it does nothing.
   void append(std::string_view update);

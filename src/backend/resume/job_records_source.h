@@ -12,11 +12,12 @@ class JobRecordsSource {
   virtual ~JobRecordsSource() = default;
   /// Returns the saved copy of each job. Fails with Errc::kDenied if this user may not read them.
   [[nodiscard]] virtual Result<ReplicatedJobs> read() = 0;
-  /// Returns a topic's current ID, or fails with Errc::kNotFound if the topic is missing. Call
-  /// read() first.
+  /// Returns a topic's current ID, or nullopt if the ID is not known. Fails with Errc::kNotFound if
+  /// the topic is missing. Call read() first.
   [[nodiscard]] virtual Result<std::optional<Uuid>> topic_id(const std::string& name) = 0;
-  /// Returns whether a node answers now, since a cluster takes some seconds to notice that a
-  /// machine has failed. An implementation that cannot reach other nodes returns true.
+  /// Returns whether the node with this ID answers now. The metadata cannot tell, because a cluster
+  /// takes some seconds to notice a failed machine. The implementation for a log directory cannot
+  /// reach other nodes, and always returns true.
   [[nodiscard]] virtual bool node_answers(std::int32_t node) = 0;
 };
 
@@ -25,7 +26,8 @@ struct FoundCheckpoint {
   bool adopted = false;  ///< The resume file has adopted a copy, and must be opened again.
   /// The offers (copies from a restored backup) that the caller must now remove.
   std::vector<JobFileName> spent = {};
-  /// The job IDs of outdated copies that this directory has saved in kJobsTopic for the same path.
+  /// The job IDs of the copies in kJobsTopic that this job supersedes. This node saved them earlier
+  /// for the same resume path.
   std::vector<std::int64_t> replaced = {};
 };
 

@@ -2,13 +2,13 @@
 /// Implements --resend-doubtful for a target that has lost records: it moves the job's checkpoint
 /// back, so that the next attempt sends them again. The checks at the start of a run call it.
 ///
-/// Each source whose records may be lost goes back to its first record. It goes back less far if
-/// the target's remaining batches prove that the target has everything before a later position. A
-/// file of produce either keeps its position or starts over, because the byte position of an
-/// earlier record is not known.
+/// A source whose records may be lost normally goes back to its first record. A partition of replay
+/// goes back only to the first offset that may be lost, if the labels of the remaining batches
+/// prove that the earlier records are there. A file of produce either keeps its position or starts
+/// over, because the byte position of an earlier record is not known.
 ///
-/// The moved checkpoint is saved before any record is sent again, so a run that is killed
-/// afterwards needs the option no more.
+/// The moved checkpoint is saved before any record is sent again. If the run is then killed, the
+/// next run does not need --resend-doubtful.
 
 #include <map>
 #include <string>
@@ -34,13 +34,13 @@ struct TargetLoss {
   Extent extent = Extent::kEnds;
   /// The current log end offset of each partition that has lost records.
   std::map<PartitionId, Offset> ends = {};
-  /// The key is the source's InputProgress::Source::producer_id.
+  /// What is left of each source. The key is the producer ID in the source's labels.
   std::map<std::int64_t, Remains> remains = {};
 };
 
-/// Moves the checkpoint back and saves it. It always returns an error, because the current attempt
-/// must end. If the file was saved, the error has Cause::kRewound, which makes the command open the
-/// file again and continue.
+/// Moves the checkpoint in `file` back and saves it. It always returns an error, because the
+/// current attempt must end. An error with Cause::kRewound means success, and makes the command
+/// open the file again and continue. Any other error means that the save has failed.
 [[nodiscard]] Result<void> rewind_job(ResumeFile& file, const TargetLoss& loss);
 
 }  // namespace spool

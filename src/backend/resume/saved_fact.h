@@ -1,7 +1,7 @@
 #pragma once
 /// The facts that a --resume file keeps about its job, apart from its checkpoints. A run saves one
 /// with ResumeFile::remember(), and later runs act on it. Each fact is one word in the file. The
-/// same line also has other words, which record the advice that was already printed.
+/// facts share a line with the keys of the advice that the job has already printed.
 
 #include <compare>
 #include <cstdint>
@@ -15,19 +15,20 @@ struct SavedFact {
   /// Each comment says what is true of a job that has the fact. The file names a kind by a word, so
   /// the enumerators' numbers may change.
   enum class Kind : std::uint8_t {
-    /// The job gives refused records a number too, when it numbers a file's records. Releases up to
-    /// 0.4.0 did not, and a run that finishes their interrupted run must do as they did.
+    /// Refused records count too in the offsets of a file's records. Releases up to 0.4.0 did not
+    /// count them, and a run that finishes their interrupted run must count as they did.
     kNumbered,
-    kRefused,         ///< The job left out a refused record that had a key and was not too large.
-    kRefusedKeyless,  ///< The job left out a refused record that had no key and was not too large.
-    /// The job left out a record as too large. `value` is its size, rounded down to a power of two.
+    // The next three say that the job has left out a record that the target refused. A rerun then
+    // knows which kinds of record may be missing from what an interrupted run stored.
+    kRefused,         ///< It had a key, and was not too large. Replay uses this for any refusal.
+    kRefusedKeyless,  ///< It had no key, and was not too large.
+    /// It was too large. `value` is its size, rounded down to a power of two.
     kRefusedSize,
-    kDeadLettering,  ///< A dead letter may have been sent beyond the checkpoint.
+    kDeadLettering,  ///< A dead letter may have been sent for a record beyond the checkpoint.
     /// The job has already checked for losses from the backup restore whose ID is `value`.
     kSeenRestore,
-    /// The job has dropped what it knew of its target, because the topic has a new ID and
-    /// --skip-doubtful accepted that. The next ResumeFile::open() removes the fact, and tells the
-    /// command that the target may lack records.
+    /// The target topic was replaced (it has a new ID), and --skip-doubtful accepted that. The next
+    /// ResumeFile::open() removes the fact, and tells the command that the target may lack records.
     kForgotTarget,
     kDuringFrom,    ///< `value` is the start of replay's --during, in milliseconds.
     kDuringBefore,  ///< `value` is the end of replay's --during, in milliseconds.
@@ -37,10 +38,11 @@ struct SavedFact {
     /// The job has run on the cluster node whose ID is `value`. That node can thus tell when
     /// another has taken the job over.
     kRanOnNode,
-    /// The job partitions and numbers its records by version `value` of spool's rules.
+    /// `value` is the version of spool's rules for partitioning and numbering that the job uses.
     kRecordRules,
-    kProgram,    ///< `value` is a hash of the job's latest program, or of having none.
-    kSelection,  ///< `value` is a hash of the options that select a replay's or a cursor's records.
+    kProgram,  ///< `value` is a hash of the job's latest program options, even if empty.
+    /// `value` is a hash of the options that select the records of replay or of --cursor-from.
+    kSelection,
     /// `value` is a lower bound for the sum of the log end offsets of a replay's dead-letter topic.
     kDeadLettersEnd,
     /// A replay went back to a backup's checkpoint, and has yet to check its dead-letter topic.

@@ -1,16 +1,15 @@
 #pragma once
 /// Keeps `produce --resume` and `replay --resume` from storing a record twice in a log directory. A
-/// killed run leaves records beyond its last checkpoint, which are the tail. The next run finds
-/// them there, reads the same records from its sources again, and drops each that equals a stored
-/// one.
+/// killed run leaves records in the target beyond its last checkpoint. These are "the tail". The
+/// next run reads the same records from its sources again, and drops each that the tail has.
 ///
-/// A resume file and a log cannot be updated atomically, so each batch is labelled with its origin.
-/// It has records of one source only, its producer ID names that source, and its last sequence
-/// number is the source offset of its last record modulo 2^31.
+/// A resume file and a log cannot be updated atomically, so each batch has a label that says where
+/// it came from. The batch has records of one source only. Its producer ID names that source, and
+/// its last sequence number is the source offset of its last record, modulo 2^31.
 ///
-/// When a job leaves out a refused record, the next record for that partition gets a batch of its
-/// own, whose label thus gives its exact source offset. From that, a rerun can tell that a record
-/// was left out, and not edited in the source since.
+/// A label gives the source offset of only the last record. So after a refused record is left out,
+/// the next record for that partition gets a batch of its own. A rerun then sees the exact gap, and
+/// can tell a record that was left out from one that was edited in the source since.
 ///
 /// One source for each batch costs time and space when a replay merges partitions. But if batches
 /// mixed sources, a target that has lost its last records could be repaired only from the start.
@@ -29,39 +28,44 @@
 
 namespace spool {
 
-/// Returns the offset nearest to `near` that has this sequence number. The true offset must be
-/// within kSequenceReach of `near`.
+/// Returns the full source offset for a label's sequence number, which has only the low 31 bits.
+/// `near` is a known offset of that source, and must be within 2^30 (kSequenceReach) of the result.
 [[nodiscard]] Offset offset_of(std::int32_t sequence, Offset near);
 
 /// The Producer of a job with a resume file owns this object, and uses it in three steps:
 ///
-/// 1. add_target() searches each target topic for the tail. The batches in it are "found".
-/// 2. For each record that may_be_stored(), is_stored() says whether to drop it. The Producer calls
-///    label() and on_batch_stored() for each batch that it writes.
+/// 1. add_target() searches each target topic for the tail. "Found" below means found in the tail.
+/// 2. Before sending a record, the Producer asks may_be_stored(), and if so is_stored(). It drops
+///    the record if both are true. It calls label() and on_batch_stored() for each batch it writes.
 /// 3. update_target() describes the target before each checkpoint.
 ///
-/// The class is for one thread. The arguments of the constructor must outlive it.
+/// A `source` is an index into InputProgress::sources, and a `partition` is one of the target. The
+/// class is for one thread. The arguments of the constructor must outlive it.
 class UncheckpointedTail {
  public:
-  /// `labelled` is false if batches are copied unchanged, and so cannot be found.
+  /// `log` reads the target. `labelled` is false if the job copies batches unchanged. They then
+  /// have no labels, so no tail can be found.
   UncheckpointedTail(StoredBatches& log, ResumeFile& file, bool labelled);
 
-  /// Checks that the topic still has what the checkpoint saw, and searches what follows that.
+  /// Checks that the topic has lost no records since the checkpoint, and searches it for the tail.
   /// Returns the partitions that have grown since, which must be synced before the next checkpoint.
   ///
-  /// Fails with Errc::kConflict if the topic has lost records, or has records of a later run than
-  /// the resume file knows. --skip-doubtful or --resend-doubtful accepts both. With
-  /// --resend-doubtful, a loss moves the checkpoint back, and the error has Cause::kRewound.
+  /// Fails with Errc::kConflict if the topic has lost records, or if the resume file is outdated
+  /// (the topic has records of a later run). With --skip-doubtful or --resend-doubtful it goes on
+  /// instead. After a loss, --resend-doubtful moves the checkpoint back and ends the attempt, with
+  /// an error that has Cause::kRewound.
   [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
-  /// Returns and forgets the producer IDs of the committed transactions that add_target() has seen.
+  /// Returns and forgets the producer IDs of the transactions that add_target() saw committed
+  /// beyond the checkpoint. The caller warns of unknown ones.
   [[nodiscard]] std::set<std::int64_t> take_committers() { return std::exchange(committers_, {}); }
   /// Call this instead of add_target() if the job has moved from a directory to a cluster. It
   /// searches for the tail that the last run in the directory left, and does not check for a loss.
   [[nodiscard]] Result<void> add_moved_target(const TopicInfo& topic);
-  /// Fails with Errc::kConflict if a tail was found. A run with --transaction calls it, because the
-  /// tail may be a part of a file, which no transaction can roll back.
+  /// Fails with Errc::kConflict if the tail has records beyond the input position. A run with
+  /// --transaction calls it after add_target(). Such a run must store files whole, but the tail may
+  /// be a part of a file, which no transaction can roll back.
   [[nodiscard]] Result<void> check_for_transactions() const;
-  /// Returns whether the job's last record in the partition is known.
+  /// Returns whether end_of() has a witness: the job's last record in this target partition.
   [[nodiscard]] bool has_witness(const TopicPartition& at) const {
     return partitions_.contains(at) && end_of(at).last;
   }
@@ -70,32 +74,38 @@ class UncheckpointedTail {
     return partitions_.at(at).end;
   }
 
-  /// Returns whether the record is at or before the last one that was found of its source.
+  /// Returns false if the tail cannot have the record, because the record comes after all that was
+  /// found of its source. This is the cheap test before is_stored().
   [[nodiscard]] bool may_be_stored(const RecordOrigin& origin) const {
     if (found_.empty()) return false;
     const auto source = found_.find(origin.source);
     return source != found_.end() && origin.offset <= source->second.last;
   }
-  /// Returns the source offset of the last record that was found of `source`, in the given
-  /// partition or else anywhere. Returns nullopt if none was found.
+  /// Returns the source offset of the last found record of `source`, or nullopt if there is none.
+  /// With a `partition`, only that partition of `topic` counts. Without one, all targets count.
   [[nodiscard]] std::optional<Offset> last_stored(std::int32_t source, const std::string& topic,
                                                   std::optional<PartitionId> partition) const;
-  /// Returns whether an earlier run stored the record, left it out, or may have stored another in
-  /// its place, as far as the tail shows. Unlike is_stored(), it does not mark the stored record as
-  /// matched, and a difference is not an error.
+  /// Returns what the killed run did with the record, as far as the tail shows:
+  /// - kStored: it stored the record.
+  /// - kLeftOut: it left the record out, and stored a later one.
+  /// - kReplaced: it may have stored a different record with the same origin.
+  /// - kUnknown: the tail does not show it.
+  ///
+  /// This is only a query. Unlike is_stored(), it matches no record, and accepts a difference.
   [[nodiscard]] Result<EarlierFate> fate_of(const TopicInfo& topic, PartitionId partition,
                                             const ProducerRecord& record);
-  /// Reports that this run will not send the record. If an earlier run stored a record with its
-  /// origin, the source has changed, and this call or a later is_stored() detects that.
+  /// Reports that this run leaves out the record with this origin. If the killed run stored that
+  /// record, the source has changed. This call or a later is_stored() then fails as described
+  /// below.
   [[nodiscard]] Result<void> on_left_out(const TopicInfo& topic, PartitionId partition,
                                          const RecordOrigin& origin);
   /// Returns whether the tail has the record, so that the caller must drop it. Call it in source
-  /// order, and only if may_be_stored(). It compares checksums of the key and value, but trusts the
-  /// labels alone where retention or compaction has removed a part of the tail.
+  /// order, and only if may_be_stored(). It compares checksums of the key and value. Where
+  /// retention or compaction has removed a part of the tail, it goes by the labels alone.
   ///
-  /// Fails with Errc::kConflict if another record was stored in its place. With --skip-doubtful,
-  /// the rest of that source's tail then counts as stored. With --resend-doubtful, it is sent
-  /// again.
+  /// Fails with Errc::kConflict if the tail has a different record in its place. With
+  /// --skip-doubtful, the rest of that source's tail counts as stored instead. With
+  /// --resend-doubtful, those records are sent again.
   [[nodiscard]] Result<bool> is_stored(const TopicInfo& topic, PartitionId partition,
                                        const ProducerRecord& record);
 
@@ -103,17 +113,18 @@ class UncheckpointedTail {
   void label(BatchBuilder& batch, const RecordOrigin& last);
   /// Counts a labelled batch that is in the log, and reports it to ResumeFile::on_stored.
   void on_batch_stored(const StoredRun& run);
-  /// Counts the `records` that a transaction has written to the partition, up to `last`.
+  /// Counts the `records` that a transaction has written to the partition. `last` is the last of
+  /// them. It replaces on_batch_stored() for a transaction, whose batches have no labels.
   void on_transaction(const TopicPartition& at, Witness last, std::int64_t records);
-  /// Returns whether a record was found that a checkpoint of `input` would not cover.
+  /// Returns whether the tail has a record that lies beyond its source's position in `input`.
   [[nodiscard]] bool has_found_beyond(const InputProgress& input) const;
-  /// Sets the partition's end, without a witness.
+  /// Sets the partition's end, without a witness, after batches were copied to it unchanged.
   void set_end(const TopicPartition& at, Offset end) { partitions_[at].end = {end}; }
   /// Returns the number of records that all runs have stored, including the tail.
   [[nodiscard]] std::int64_t count() const { return count_; }
-  /// Updates ResumeFile::target() for a checkpoint of `input`. Call it when no batch is open. A
-  /// partition keeps its old end while it has found records that `input` does not cover, so that
-  /// the next run finds them again.
+  /// Writes the ends and the count into ResumeFile::target(), for a checkpoint of the positions in
+  /// `input`. Call it when no batch is being filled. A partition whose tail goes beyond `input`
+  /// keeps its old end, so that the next run finds that tail again.
   void update_target(const InputProgress& input);
 
  private:

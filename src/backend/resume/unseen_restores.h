@@ -3,9 +3,9 @@
 /// checked that topic. They reveal a loss even if the job's witness has expired or was compacted.
 ///
 /// A job saves the ID of each restore before it stores or reads anything after that restore. A
-/// restore whose ID is not saved is "unseen", and so happened after the checkpoint. If it ended the
-/// log at offset 100, the job's record at 100 or beyond is lost, unless a comparison finds it
-/// there.
+/// restore whose ID is not saved is "unseen", and so happened after the checkpoint. For example, if
+/// an unseen restore left a log end offset of 100, the job's records from offset 100 on count as
+/// lost. Only a witness that still matches can disprove that.
 
 #include "backend/resume/resume_file.h"
 #include "store/restores.h"
@@ -15,7 +15,7 @@ namespace spool {
 class UnseenRestores {
  public:
   UnseenRestores() = default;
-  /// Selects the unseen restores from `all`, the topic's whole history of restores.
+  /// Keeps the restores that `file` has not saved. `all` is the topic's whole history of restores.
   UnseenRestores(ResumeFile& file, Restores all);
 
   [[nodiscard]] bool empty() const { return unseen_.empty(); }

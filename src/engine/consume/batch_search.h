@@ -19,9 +19,9 @@ class BatchSearch {
   /// Borrows `literals`. An empty set rules out nothing.
   explicit BatchSearch(const LiteralSet& literals) : literals_(&literals) {}
 
-  /// Returns false only if the value contains none of the literals. After true, the caller must
-  /// still run the filter. A tombstone always gives true. `record` must be the last record that
-  /// `records` has returned.
+  /// Returns false if the value contains none of the literals, and so cannot match. After true, the
+  /// caller must still run the filter. A tombstone always gives true. `records` is the batch's
+  /// iterator, and `record` must be the last record that it has returned.
   [[nodiscard]] bool may_match(const RecordView& record, const RecordIterator& records) {
     if (literals_->empty() || !record.value) return true;
     const std::string_view rest(record.value->data(),

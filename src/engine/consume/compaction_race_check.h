@@ -18,10 +18,11 @@ namespace spool {
 /// `began_ms` of the steady clock, and stopped at the log ends in `ends`. A topic that cannot be
 /// inspected gets no warning.
 ///
-/// In a log directory, a compacted topic is at risk if a segment starts beyond one of `ends`. On a
-/// cluster, a compacted topic is at risk if it has grown. Two things rule that risk out: a
-/// min.compaction.lag.ms longer than the read took, or a broker that shows that the new records
-/// cannot be compacted yet. If the broker cannot tell, the message has Level::kAdvice.
+/// A compacted topic gets the warning if its new records may have been compacted:
+/// - In a log directory, that is so if a segment starts beyond one of `ends`.
+/// - On a cluster, the topic must have grown, and the read must have outlasted
+///   min.compaction.lag.ms. The broker is then asked whether the new records can be compacted yet.
+///   If they cannot, there is no warning. If the broker cannot tell, the message is only advice.
 [[nodiscard]] std::vector<Diagnostic> compacted_meanwhile(Backend& backend, Consumer& consumer,
                                                           const PartitionOffsets& ends,
                                                           std::int64_t began_ms);

@@ -21,6 +21,7 @@ struct ConsumeEnding {
   Result<void> left_group{};  ///< This is the result of leaving the group.
 };
 
+/// How the last commit of a run must be made.
 struct FinalCommit {
   /// Says how much `--commit end` commits. The other values of --commit ignore it.
   /// - kPrinted, after a clean run: all records that were written to stdout.
@@ -33,6 +34,7 @@ struct FinalCommit {
   /// A signal or a closed stdout ended the run, and nothing else failed.
   bool interrupted = false;
 };
+/// Plans the last commit from the first four fields of `end`, and from --commit in `group`.
 [[nodiscard]] FinalCommit plan_final_commit(const ConsumeEnding& end, const GroupOptions& group);
 
 /// What the command must do to exit.
@@ -46,14 +48,18 @@ enum class ConsumeExit : std::uint8_t {
   kStalled,      ///< Report stalled_reader().
   kLeaveFailed,  ///< Report the error of `left_group`.
 };
-/// Returns the exit for the first problem in this order: an error of `done` or `committed`, a
-/// closed stdout, a signal, a failed write, unread records, and a failure to leave the group.
-/// Without a group or --offsets-file, a signal comes before a closed stdout.
+/// Returns the exit for the first of these problems, or else kNormal:
+/// 1. `done` or `committed` has an error: kFailed, or kCancelled if a signal caused it.
+/// 2. stdout was closed: kBrokenPipe.
+/// 3. A signal is pending: kSignal. Without a group or --offsets-file, this comes before 2.
+/// 4. A write has failed: kWriteFailed.
+/// 5. Records are unread: kStalled.
+/// 6. Leaving the group has failed: kLeaveFailed.
 ///
-/// If the final commit has succeeded, two errors of `done` are not reported:
+/// If the final commit has succeeded, two errors of `done` end the command silently instead:
 /// - EPIPE gives kBrokenPipe, unless it came from a connection to a broker.
-/// - A cancellation by a signal gives kSignal. It is still reported if the user's program has
-///   failed or acknowledges records through --ack-fd, since work may then be uncommitted.
+/// - A cancellation by a signal gives kSignal. This does not apply with --ack-fd or after a failure
+///   of the user's program, since work may then be uncommitted.
 [[nodiscard]] ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group);
 
 /// Returns the error of `done`, or else of `committed`. One of them must have failed. With --to, a

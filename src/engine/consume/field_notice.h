@@ -5,7 +5,7 @@
 /// JsonQuery collects the absent fields and prints the notice.
 ///
 /// Whether a run gets the notice depends on how it is run:
-/// - An attended run, such as one on a terminal, always gets it.
+/// - An attended run, which a person watches, as on a terminal, always gets it.
 /// - An unattended job that saves its position gets it in the first run that reads records with
 ///   these expressions. To tell later runs, that run saves a hash of the expressions in its resume
 ///   file or in the metadata of its commits.
@@ -35,21 +35,22 @@ class FieldNotice {
   /// Makes the queries collect their absent fields. Construct it before the first record.
   FieldNotice(std::vector<JsonQuery> queries, Options options);
 
-  /// Takes the hash that an earlier run has saved. If that is the hash of these expressions, an
-  /// unattended run gets no notice. Does nothing once this run has read a record.
+  /// Suppresses the notice of an unattended run if `hash`, which an earlier run has saved, is that
+  /// of these expressions. Does nothing once this run has read a record.
   void remember_saved_hash(std::string_view hash);
   /// Returns the hash of the expressions, or an empty string until this run or an earlier one has
   /// read a record with them.
   [[nodiscard]] std::string hash_to_save() const;
-  /// Does the work of remember_saved_hash() and hash_to_save() for a resume file. `keys` is the
-  /// file's list of messages that the job has already printed. Looks for the hash there, and adds
-  /// it once a record has been read. The hash of any other expressions is then removed.
+  /// Loads or saves the hash for a job with a resume file, in place of the two functions above.
+  /// `keys` is the file's list of messages that the job has already printed. If the hash is in
+  /// `keys`, it is remembered. Otherwise, once a record has been read, it replaces any older hash
+  /// there.
   void update_advised(std::set<std::string>& keys);
   /// Returns whether an earlier run has read records with these expressions.
   [[nodiscard]] bool is_known() const { return is_known_; }
 
-  /// Returns a mask with one bit for each field or pattern that the expressions need. The caller
-  /// stores it in FieldEvidence::needed, to compare it with what the records have had.
+  /// Returns a mask with one bit for each field or pattern that the expressions need. produce
+  /// compares it with the fields that a file's records have had, to notice a typing error.
   [[nodiscard]] std::uint64_t needed() const { return job_->needed; }
   /// Returns whether an expression needs an environment variable that is not set.
   [[nodiscard]] bool lacks_variable() const { return job_->lacks_variable; }
@@ -64,8 +65,9 @@ class FieldNotice {
   std::atomic<bool> is_known_ = false;
 };
 
-/// Marks the job as caught up in its health reports, and prints the notice if it is due. A command
-/// with --follow calls this whenever it has processed all the input that it knows of.
+/// Prints the notice in `options` if it is due, and marks the job as caught up in its health
+/// reports. A command with --follow calls this whenever it has processed all the input that it
+/// knows of.
 void on_caught_up(const GroupOptions& options);
 
 }  // namespace spool

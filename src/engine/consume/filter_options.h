@@ -35,10 +35,11 @@ struct FilterOptions {
   /// because timestamps may be out of order.
   std::optional<TimestampMs> not_before;
   std::optional<TimestampMs> before;
-  /// The times of --from and --until when they only choose the offsets at which reading starts and
-  /// stops. They filter nothing, and are kept to warn if unordered timestamps change the result.
+  /// The times of --from and --until without --exact-times. These only choose the offsets at which
+  /// reading starts and stops, and filter nothing. They are kept for a warning if timestamps are
+  /// out of order.
   std::optional<TimeRange> positional;
-  /// With --last-per-key, tombstones pass --grep, --where and --header.
+  /// --last-per-key is given. Tombstones then pass --grep, --where and --header.
   bool last_per_key = false;
   std::vector<std::string> where;  ///< All of these expressions of --where must be true.
   /// The expression of --jq, if its results are printed rather than stored in a topic.

@@ -22,23 +22,24 @@ class LastPerKey {
   explicit LastPerKey(RecordCounters& counters) : counters_(counters) {}
 
   /// Finds the newest record of each key in the readers' ranges, up to the last stable offsets.
-  /// `readers` are the partitions of one topic. Within a partition, the newest record has the
-  /// highest offset. Between partitions, it has the greatest timestamp. A key whose newest record
-  /// is a tombstone is left out. Leaves each reader closed, with its start at the first record to
-  /// print. Returns Errc::kCancelled after a signal.
+  /// `readers` are the partitions of one topic. Leaves each reader closed, with its start at the
+  /// first record to print. Returns Errc::kCancelled after a signal.
+  /// - Within a partition, the highest offset is newest. Between partitions, the greatest
+  ///   timestamp.
+  /// - A key whose newest record is a tombstone is left out.
   ///
-  /// scan() applies only the time range of `filter`, and also --key if `raw_keys` says that keys
-  /// need no decoding. The caller applies the other filters in the second read. So if a key's
-  /// newest record fails --grep, the key is omitted, even if an older record would pass.
+  /// scan() applies the time range of `filter`. It also applies --key if `raw_keys` is true, which
+  /// says that keys need no decoding. The caller applies the other filters in the second read. So
+  /// if a key's newest record fails --grep, the key is omitted, even if an older record would pass.
   [[nodiscard]] Result<void> scan(const std::vector<PartitionReader*>& readers,
                                   const RecordFilter& filter, bool raw_keys);
   /// Returns whether to deliver the reader's current record:
   /// - A record that scan() has read is delivered only if scan() chose it.
   /// - A later record, as with --follow, is delivered if it has a key, even as a tombstone.
   ///
-  /// Pass false for `scanned` if the partition was created or recreated after scan(). `counted`
-  /// keeps a record without a key from being counted as skipped twice: records below that offset
-  /// are already counted, and this call advances it.
+  /// Pass false for `scanned` if the partition was created or recreated after scan(). `counted` is
+  /// the partition's offset below which skipped records are already counted. selects() advances it,
+  /// so that a record without a key is not counted twice if it is read again.
   [[nodiscard]] Result<bool> selects(const PartitionReader& reader, bool scanned, Offset& counted);
 
   /// Returns how many of the chosen records selects() has not seen. After a complete read, these

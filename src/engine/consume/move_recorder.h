@@ -34,18 +34,23 @@ class MoveRecorder {
   /// Borrows `backend` and `options`, which must name a group.
   MoveRecorder(Backend& backend, const GroupOptions& options, Reporter reporter);
 
-  /// Remembers the group's offsets, and sets the undo point if `starts` changes them. Call it
-  /// before the newly assigned partitions can be committed. `before` has the group's offsets for at
-  /// least those partitions. `starts` has the offsets that a start option has chosen. Fails only
-  /// after a signal, or if the undo point is needed and the backend could not open an Admin.
+  /// Remembers where newly assigned partitions stood. Call it before they can be committed.
+  /// `before` has the group's committed offsets for at least those partitions. `starts` has the
+  /// offsets that a start option has chosen. If they change the group's offsets, this sets the undo
+  /// point.
+  ///
+  /// Fails after a signal, or if the undo point is needed and the backend could not open an Admin.
   [[nodiscard]] Result<void> assigned(const OffsetsBefore& before, const PartitionOffsets& starts);
-  /// Warns if this run has --to but the group last read `topics` without --to. The target topic
-  /// then lacks results for the records that were read then. Call it after assigned(), with the
-  /// same `before`. Only the first call checks, and a start option turns the check off. Returns
-  /// whether this warning has been given, now or earlier.
+  /// Warns if this run has --to, but the group last read `topics` without --to. The target topic
+  /// then lacks the results for those earlier records. Returns whether this warning has been given,
+  /// now or earlier, so that the caller can omit a similar one.
+  ///
+  /// Call it after assigned(), with the same `before`. Only the first call checks, and a start
+  /// option turns the check off.
   bool check_target(const OffsetsBefore& before, const std::set<std::string>& topics);
-  /// Returns whether the partition may be at `offset` because of the group's last reset. That is so
-  /// if the undo point lists the partition, either without an offset or at `offset` or beyond.
+  /// Returns whether the group's last reset may have moved partition `at` back to `offset`, so that
+  /// the user has chosen this position. That is so if the undo point has the partition at `offset`
+  /// or beyond, or lists it without an offset.
   [[nodiscard]] bool was_reset_to(const TopicPartition& at, Offset offset);
   /// Adds to the move each partition whose offset is about to change. Gives the warning about a
   /// wrong group if it applies, but none about another application if that is `known_foreign`.

@@ -23,12 +23,13 @@ namespace spool {
 /// Says which partition is being read, and how much more of it. Partitions are read in turns, and a
 /// round gives each partition one turn.
 struct ReadTurn {
-  std::list<ConsumedPartition>::iterator at;
+  std::list<ConsumedPartition>::iterator at;  ///< The partition whose turn it is.
   std::int64_t bytes = 0;     ///< A whole turn reads about this many bytes of batches.
   std::int64_t left = bytes;  ///< The current turn has this many bytes left.
 
-  /// Begins the next partition's turn. Closes the current partition if it is finished. If there are
-  /// more than 32 `partitions`, an unfinished one releases its file and memory until its next turn.
+  /// Begins the next partition's turn, and closes the current partition if it is finished.
+  /// `partitions` is the number of partitions. If that is over 32, an unfinished partition releases
+  /// its file and memory until its next turn.
   void advance(std::size_t partitions);
 };
 
@@ -46,13 +47,15 @@ class PrintPool {
             std::function<void()> before_output);
   ~PrintPool();
 
-  /// Estimates the backlog for pays_off(). If --count is given or the threads cannot format the
-  /// records, the threads help only by filtering. Without a filter, the pool then stays unused.
+  /// Estimates the backlog, which is how much is left to read, for pays_off(). With --count, or
+  /// with an output such as --pretty that threads cannot format, the threads can only filter. If
+  /// there is no filter either, the pool stays unused.
   void begin_round();
-  /// Returns whether to call run(), which needs a backlog of about 4 MiB. The loop has just read a
-  /// batch of `p`, whose last value had `record_bytes`. Returns false for the next 16 MiB after a
-  /// damaged or oversized batch. Also returns false while `p` must be read record by record,
-  /// because a timestamp may end its range.
+  /// Returns whether the backlog, at about 4 MiB or more, is worth a call of run(). The loop has
+  /// just read a batch of `p`. `record_bytes` is the size of that batch's last value, as a sample.
+  /// The result is false in two more cases:
+  /// - For the next 16 MiB after a damaged or oversized batch.
+  /// - While `p` must be read record by record, because a timestamp may end its range.
   [[nodiscard]] bool pays_off(const ConsumedPartition& p, std::int64_t record_bytes);
   /// Prints records, starting at `turn` and advancing it. Stops after kSliceMs, at the limit of
   /// --count, at a batch that the loop must read itself, or on a signal or an error. Then moves

@@ -14,9 +14,9 @@
 
 namespace spool {
 
-/// Returns the options with which to open the Consumer. The consumer increments `damages` for each
-/// damage that --skip-damaged skips, so `damages` must outlive it. --strict turns --skip-damaged
-/// off.
+/// Returns the options with which to open the Consumer. `printer` tells whether batch headers must
+/// be fetched. The consumer increments `damages` each time that --skip-damaged skips a corrupt part
+/// of a log, so `damages` must outlive it. --strict turns --skip-damaged off.
 ///
 /// In two cases a group's consumer gets a static assignment, which takes no partitions away from
 /// the group's members: if the user names partitions with -p, or if the run is only a preview that
@@ -35,6 +35,7 @@ namespace spool {
 /// Returns whether the partition's start is relative to the log end, as with `-o end` or `-o -10`.
 [[nodiscard]] bool starts_from_end(const ConsumeOptions& options, PartitionId partition);
 
+/// Adjusts how resolve_ranges() works. The defaults follow the options as given.
 struct RangeQuery {
   Consumer::OffsetsQuery offsets = {};  ///< This is passed to Consumer::load_offsets().
   bool from_log_start = false;          ///< The start that the options give is ignored.
@@ -43,9 +44,9 @@ struct RangeQuery {
   std::optional<TimestampMs> began = {};
   bool keeps_deleted = false;  ///< A start may stay below the log start, and no loss is reported.
 };
-/// Sets each reader's range: `start`, the requested end `until`, and `end`. Without --follow, `end`
-/// is the last stable offset. Loads the logs' offsets and converts times to offsets to do so. A
-/// partition without a leader is left unchanged.
+/// Turns the options' bounds, such as `--from 1h`, into offsets, and sets three fields of each
+/// reader: `start`; `until`, the end that the user has asked for; and `end`, which without --follow
+/// is the last stable offset. A partition without a leader is left unchanged.
 ///
 /// Bounds outside the log are handled as follows:
 /// - A start below the log start is moved up to it, and the deleted records are reported as lost.

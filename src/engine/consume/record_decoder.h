@@ -17,7 +17,8 @@
 namespace spool {
 
 /// Call select() for each record that is to be delivered: it counts the record, and applies the
-/// BadRecordPolicy. selects() and decide() count nothing, and serve searches and worker threads.
+/// BadRecordPolicy. To test a record without counting it, as a search or a worker thread does, call
+/// selects() for a yes or no, or decide() to tell bad records from filtered ones.
 ///
 /// A record is bad if it cannot be decoded, or if a filter raises an error on it. The policy says
 /// whether to stop, to skip the record or to dead-letter it. The class is not thread-safe.
@@ -42,8 +43,8 @@ class RecordDecoder {
   /// Decodes, filters and counts a record. If the record must stop the command, returns an error
   /// that names it. `may_match` is false if the caller already knows that --grep rejects it.
   ///
-  /// The caller keeps one `counted` for each partition. select() advances it past each filtered or
-  /// skipped record, so that a record that is read again is not counted twice.
+  /// `counted` is the partition's offset below which filtered and skipped records are already
+  /// counted. select() advances it, so that a record that is read again is not counted twice.
   [[nodiscard, gnu::always_inline]] Result<Selection> select(const FetchedRecord& stored,
                                                              Offset& counted,
                                                              bool may_match = true) {
@@ -54,7 +55,8 @@ class RecordDecoder {
     counters_.count_read();
     return Selection{decoded_};
   }
-  /// Returns whether the record is selected, and counts nothing. Verdict::kUnknown is an error.
+  /// Returns whether the record is selected, and counts nothing. Fails if the record cannot be
+  /// decoded and the policy does not skip such records.
   [[nodiscard]] Result<bool> selects(const FetchedRecord& stored);
 
   enum class Verdict : std::uint8_t {
@@ -101,8 +103,9 @@ class RecordDecoder {
   BadRecord bad_ = {};  ///< This explains the last Verdict::kBad or Verdict::kUnknown.
 };
 
-/// Decodes `data`, which is the record's key or value, into `json`, and points `data` at the
-/// result. Does nothing if `serde` or `data` is null. Leaves `data` unchanged after an error.
+/// Decodes the key or the value of a `record` of `topic` with the schema codec `serde`. `data` is
+/// that key or value. The decoded text goes into `json`, and `data` then points at it. Does nothing
+/// if `serde` or `data` is null. Leaves `data` unchanged after an error.
 [[nodiscard]] Result<void> decode_in_place(schema::Serde* serde, std::string_view topic,
                                            const RecordView& record,
                                            std::optional<std::string_view>& data,

@@ -34,9 +34,11 @@ class RecordFilter {
   /// that the copy tests also count for the original's report_mistakes().
   [[nodiscard]] Result<RecordFilter> for_thread(const FilterOptions& options) const;
 
-  /// This says whether a record is selected, or why it is bad, as when --where fails on its value.
-  /// The error names no partition or offset. A tombstone is never bad: it is filtered out instead.
+  /// True if a record is selected, and false if it is filtered out. An error says why the record is
+  /// bad, as when --where fails on its value, and names no partition or offset. A tombstone is
+  /// never bad: it is filtered out instead.
   using Outcome = tl::expected<bool, BadRecord>;
+  /// Applies all tests to a record of the partition `at`.
   [[nodiscard]] Outcome test(const RecordView& record, const TopicPartition& at) const {
     if (!filters_) return true;
     if (!wants_key(record) || !wants_headers(record)) return false;
@@ -50,6 +52,7 @@ class RecordFilter {
   [[nodiscard]] const JsonResults* results() const { return jq_ ? &results_ : nullptr; }
   /// Applies --key. A record without a key matches no pattern.
   [[nodiscard]] bool wants_key(const RecordView& record) const;
+  /// Returns whether the record's timestamp is in the time range.
   [[nodiscard]] bool wants_time(const RecordView& record) const {
     return record.timestamp >= not_before_ && record.timestamp <= not_after_;
   }
@@ -64,7 +67,8 @@ class RecordFilter {
       *out_of_range_ = true;
   }
   /// Returns whether a selected record was older than the time of --from, and over a minute out of
-  /// order. Always returns false unless FilterOptions::positional is set.
+  /// order. That can happen when --from only chooses a start offset (FilterOptions::positional),
+  /// and the caller then suggests --during. In all other cases the result is false.
   [[nodiscard]] bool selected_out_of_range() const { return out_of_range_ && *out_of_range_; }
   /// Applies --header and the time range, which are the tests that need no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
@@ -81,12 +85,12 @@ class RecordFilter {
   [[nodiscard]] const std::vector<JsonQuery>& where() const { return where_; }
 
   /// Reports likely mistakes in the options, given the records so far. Examples are a --key pattern
-  /// that matched no key, and `--grep é` when the values spell that letter as a JSON escape.
+  /// that matched no key, and a --grep for a letter that the values spell as a JSON escape.
   void report_mistakes(const Reporter& reporter) const;
   /// Returns a suffix for the message that nothing matched, such as "; no record has .id", or an
-  /// empty string. It judges by the first tested value, which may lack a field that an expression
-  /// uses. Unless `decodes_values` is true, it also points out a value that looks like Avro or
-  /// Protobuf.
+  /// empty string. It judges by the first tested value. `decodes_values` says that values are
+  /// decoded by a schema. If they are not, the suffix also points out a value that looks like Avro
+  /// or Protobuf.
   [[nodiscard]] std::string explain_no_match(bool decodes_values) const;
 
  private:

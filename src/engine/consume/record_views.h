@@ -43,6 +43,7 @@ class PrettyView {
 class CsvView {
  public:
   /// Parses the comma-separated `columns`. Fails with Errc::kUsage for an invalid one.
+  /// `formula_guard` turns the formula guard on.
   [[nodiscard]] static Result<CsvView> make(std::string_view columns, bool formula_guard,
                                             const Reporter& reporter);
   /// Makes the view report the first cell that the formula guard changes. This is for --pipe, whose
@@ -52,19 +53,21 @@ class CsvView {
   /// Returns whether there is a `*`. The first append() of a value then decides the columns, and
   /// prints the header before its row.
   [[nodiscard]] bool learns_columns() const { return star_position_.has_value(); }
-  /// Prepares a worker thread's view by copying the expansion of `*` from the `main` view. Only
-  /// `main` prints the header and warns of fields. Returns false if `main` has not expanded `*`
-  /// yet.
+  /// Gives a worker thread's view the columns that `*` has expanded to in `main`, the view of the
+  /// main thread. Returns false if `main` has not expanded `*` yet. Only `main` prints the header
+  /// and warns of fields.
   [[nodiscard]] bool adopt_columns(const CsvView& main);
-  /// Returns whether append() would still warn of a field that has no column. It warns only once.
+  /// Returns whether append() still watches for a field that the first value lacked, and for which
+  /// `*` therefore has no column. append() warns of such a field only once.
   [[nodiscard]] bool warns_of_fields() const { return star_position_ && !warned_; }
   /// Returns the header line. The line is empty after omit_header(), or if `*` is not expanded yet.
   [[nodiscard]] std::string header() const;
   /// Appends the record's row. A path that is null, absent or fails gives an empty cell. A row of
   /// one empty cell is written as "", because CSV readers drop an empty line.
   void append(const RecordContext& context, std::string& out) const;
-  /// Fails with Errc::kInvalid if the value has a field for which there is no column. This is
-  /// checked only once `*` is expanded. The caller adds the partition and offset to the error.
+  /// Fails with Errc::kInvalid if the value has a field for which there is no column, so that
+  /// --strict can stop there. It checks only once `*` is expanded. The caller adds the partition
+  /// and offset to the error.
   [[nodiscard]] Result<void> check_fields(const RecordView& record) const;
   /// Reports how many cells were left empty because a path failed or the value was not JSON.
   void report_failures() const;

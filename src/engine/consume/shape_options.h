@@ -23,7 +23,7 @@ struct ShapeOptions {
   std::vector<HeaderArgument> headers;         ///< These are added after the record's own headers.
   std::optional<std::string> source_header;  ///< A header of this name gets the input file's name.
 
-  /// With `--on-bad keyless`, a record is stored even if its key or time cannot be computed.
+  /// `--on-bad keyless` is given: a record is stored even if its key or time cannot be computed.
   bool keeps_incomplete = false;
   bool inherits_times = false;  ///< A record without a time gets that of the record before it.
   /// --timestamp-from is tried on tombstones too, since its expression may read a header instead of

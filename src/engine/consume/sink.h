@@ -46,15 +46,18 @@ struct SinkContext {
 /// end. The sink tells the Committer which records may be committed. Only the loop's thread calls
 /// the sink, except for deliver_text().
 ///
-/// Four functions tell the loop what to wait for: accepts() holds back a partition's next record,
-/// busy() a rebalance, idle() the end of the run, and working() the expiry of --timeout.
+/// Four functions make the loop wait:
+/// - While accepts() is false, a partition is not read.
+/// - While busy() is true, a partition is not given up in a rebalance.
+/// - While idle() is false, the run does not end.
+/// - While working() is true, --timeout does not expire.
 class Sink {
  public:
   virtual ~Sink() = default;
 
-  /// Receives the partition's current record. `record` is already decoded if there is a schema. If
-  /// `bulk` and SinkContext::plain() are both true, the sink may also read and print the rest of
-  /// the batch itself, which is faster. Returns false on a failure, which stops the loop.
+  /// Receives the partition's current record, already decoded if there is a schema. Returns false
+  /// on a failure, which stops the loop. `bulk` permits a shortcut: if SinkContext::plain() is true
+  /// too, the sink may read and print the rest of the batch itself.
   [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, const RecordView& record,
                                      bool bulk) = 0;
   /// Sends the partition's current record to the topic of --dead-letter. `bad` says why it could

@@ -8,7 +8,7 @@
 ///
 /// A partition starts at the first of these offsets that it has:
 /// 1. The offset of a start option, such as --from or -o. Only its first assignment uses this.
-/// 2. The position that the user's command of --offsets-from prints from its own store.
+/// 2. The offset that the command of --offsets-from prints, for a user who keeps offsets elsewhere.
 /// 3. Its committed offset.
 /// 4. The offset of --reset. A partition that was added during the run uses its log start instead.
 
@@ -44,6 +44,7 @@ struct ConsumedPartition : PartitionReader {
     kRevoking,  ///< A rebalance wants it back. It is not read, but can still be committed.
   };
   State state = State::kUnassigned;
+  /// Returns whether this process has started the partition and not yet released it.
   [[nodiscard]] bool owned() const { return state >= State::kReading; }
   /// This says how far the reader of an owned partition has got.
   enum class Progress : std::uint8_t {
@@ -56,7 +57,8 @@ struct ConsumedPartition : PartitionReader {
   }
   /// Enters Progress::kRewound, so that the records from `offset` on are delivered again.
   void rewind_to(Offset offset);
-  /// Opens the reader at `from`, and so leaves Progress::kRewound.
+  /// Opens the reader at `from`, and so leaves Progress::kRewound. `access` says whether the
+  /// partition is read in one go, or in turns with others.
   [[nodiscard]] Result<void> reopen(Offset from, Access access);
 
   /// Returns whether next() may find a record now.
@@ -77,7 +79,8 @@ struct ConsumedPartition : PartitionReader {
   Offset processed;  ///< Records below this offset were confirmed by --exec or --ack-fd.
   /// Filtered and skipped records below this offset are not counted again if they are read again.
   Offset counted;
-  /// The group's offset if --offsets-from has replaced it, or else 0. Records below it are repeats.
+  /// The group's committed offset if --offsets-from has chosen the start instead, or else 0.
+  /// Records below it were consumed before, and are now repeated.
   Offset overridden;
 
   /// Tracks the commits of another member that owns the partition, so that
@@ -113,12 +116,12 @@ struct ConsumedPartition : PartitionReader {
 };
 
 /// Observes a Subscription's assignments and commits. FinishedJobCache implements it to keep the
-/// files of its kept jobs in step with the group's offsets. Those files are valid only while the
-/// metadata of the committed offsets contains word().
+/// saved output of its kept jobs in step with the group's offsets.
 class CommitObserver {
  public:
   virtual ~CommitObserver() = default;
-  /// Returns the text to add to the metadata of each commit, or an empty string.
+  /// Returns a token to add to the metadata of each commit, or an empty string. A later run trusts
+  /// the saved output only if the committed offsets still carry this token.
   [[nodiscard]] virtual std::string word() const = 0;
   /// Receives newly assigned partitions after their starts are chosen, and before any commit.
   [[nodiscard]] virtual Result<void> assigned(
@@ -177,6 +180,7 @@ class Subscription {
   [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
   [[nodiscard]] ConsumedPartition* find(int id);
   /// Returns the offset after the last record that earlier assignments of the partition delivered.
+  /// --ack-fd uses it to recognize late acknowledgements of those records.
   [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
 
   /// True once this run or an earlier one has warned that a program's result names a topic that is
@@ -193,7 +197,9 @@ class Subscription {
   [[nodiscard]] bool is_caught_up() const;
   /// Returns whether a subscribed topic was found deleted, and is not dropped yet.
   [[nodiscard]] bool has_deleted() { return !consumer_.deleted_topics(false).empty(); }
+  /// Returns the selected topics, and loads the configs of each.
   [[nodiscard]] Result<std::vector<TopicInfo>> topics_with_configs();
+  /// Returns the text that was saved with the partition's committed offset.
   [[nodiscard]] Result<std::string> committed_metadata(const ConsumedPartition& p) {
     return consumer_.committed_metadata(p.at());
   }
@@ -215,7 +221,8 @@ class Subscription {
   /// partition that is being revoked is released instead. Does nothing if the assignment has
   /// already ended.
   void reassign(int id);
-  /// While `delays` is true, partitions that the group revokes stay in State::kReading.
+  /// Postpones the effect of a rebalance. While `delays` is true, partitions that the group revokes
+  /// stay in State::kReading. They enter State::kRevoking when it is set to false.
   void delay_revoking(bool delays);
   /// Reports that --offsets-from repeats records which the group has committed. The sink calls
   /// this at the first record below ConsumedPartition::overridden.
@@ -230,18 +237,19 @@ class Subscription {
   [[nodiscard]] Result<void> poll_group();
   /// Returns whether start_assigned() has work to do.
   [[nodiscard]] bool has_assigned() const;
-  /// Calls `prepare`, and then opens the partitions in State::kAssigned. The top of this file says
-  /// where each starts.
+  /// Opens the partitions in State::kAssigned, each at the start that the top of this file gives.
+  /// First calls `prepare`, in which the sink settles any commit whose outcome is unknown.
   ///
   /// In two cases a partition stays in State::kAssigned, and a later call tries again:
   /// - With --follow, it has no leader. After 30 s, that causes a warning.
   /// - The group reports no offset although it had one, as a new coordinator may do for a moment.
   ///   After 5 s, --reset applies.
   [[nodiscard]] Result<void> start_assigned(const std::function<Result<void>()>& prepare);
-  /// Commits, and then releases each revoked partition whose delivered records are all committed.
-  /// If the downstream makes no progress for 20 s, the other revoked partitions are released too,
-  /// and their uncommitted records will be delivered again. That limit is 5 s if the whole group is
-  /// waiting. An assignment for which `busy` returns true is never released.
+  /// Commits, and then hands revoked partitions back to the group:
+  /// - A partition is released once all its delivered records are committed.
+  /// - If the downstream makes no progress for 20 s, the rest are released too, and their
+  ///   uncommitted records will be delivered again. The limit is 5 s if the whole group is waiting.
+  /// - An assignment for which `busy` returns true is never released.
   [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
   /// Handles a deleted topic. If survives_deletion() is false, returns `error`. Otherwise reports
   /// the known unread records as lost, and removes the topic from partitions().

@@ -20,16 +20,16 @@
 
 namespace spool {
 
-/// Limits the late search of each reader that downloads from a cluster or from tiered storage. 64
-/// MiB are divided among those readers. A reader gives up once it has read at least its share
-/// without finding a record of the range. Local data is always searched in full. Call it after the
-/// readers' ranges are set.
+/// Limits the late search of each reader that downloads from a cluster or from tiered storage.
+/// Those readers share a budget of 64 MiB. A reader gives up once it has read at least its share
+/// without finding a record in `range`. Local data is always searched in full. Call it after the
+/// readers' offsets are set.
 [[nodiscard]] Result<void> limit_late_search(Consumer& consumer, const TimeRange& range,
                                              const std::vector<PartitionReader*>& readers);
-/// Fixes the end of a closed reader's range, so that `-n N` or `--last N` can search back from
-/// there for the last N records. On a cluster, runs the late search now, and ends the range after
-/// the last record found. In a log directory, removes the limit of the late search instead. Returns
-/// Errc::kCancelled after a signal.
+/// Determines where a closed reader's range ends, so that `-n N` or `--last N` can search back from
+/// there for the last N records. Returns Errc::kCancelled after a signal.
+/// - On a cluster, it runs the late search now, and ends the range after the last record found.
+/// - In a log directory, it only removes the limit of the late search.
 [[nodiscard]] Result<void> finish_late_search(PartitionReader& reader);
 /// Reports how many offsets the late searches have left unread, if any, and suggests --exact-times,
 /// which removes the limit. Call it after reading.

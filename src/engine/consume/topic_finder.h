@@ -29,10 +29,11 @@ class TopicFinder {
   [[nodiscard]] const std::map<std::string, TopicInfo>& topics() const { return topics_; }
   /// Returns whether the first discover() is over, so that anything found now has appeared later.
   [[nodiscard]] bool discovered() const { return discovered_; }
+  /// Returns whether a topic that the command line names is not among topics().
   [[nodiscard]] bool named_topic_missing() const;
-  /// Returns whether the command continues if the topic is deleted. With --retry, which waits for
-  /// missing topics, it always does. With --follow alone, it does if only --include selects the
-  /// topic.
+  /// Returns whether the command continues if the topic is deleted. That is so in two cases:
+  /// - --retry is given, which waits for missing topics.
+  /// - --follow is given, and only --include selects the topic.
   [[nodiscard]] bool survives_deletion(const std::string& topic) const;
 
   /// Looks up the named topics and those whose whole name matches --include. The pattern never
@@ -43,8 +44,9 @@ class TopicFinder {
   /// - A named topic is missing, and there is no --retry.
   /// - The first call finds no topic at all for a command with --include but without --follow.
   ///
-  /// After the first call, an unreachable broker does not fail the listing for --include, since the
-  /// next call tries again. Pass true for `last` if there will be no next call, to get that error.
+  /// If the broker is unreachable when topics are listed for --include, the first call fails. Later
+  /// calls ignore that error, since the next call tries again. Pass true for `last` if there will
+  /// be no next call, to get the error.
   [[nodiscard]] Result<void> discover(bool last = false);
   /// Polls the consumer, and calls discover() if topics have changed. It also calls discover()
   /// every kMissingRetryMs while a named topic is missing, or about once a second with --include

@@ -1,12 +1,12 @@
 #pragma once
-/// Finds where consume and replay must start to get a topic's last records, for `-n N` and
-/// `--last N`. -n counts all records before any filter, and --last counts only those that the
-/// filters select. A record that counts is called a match.
+/// Finds where consume and replay must start to get a topic's last records, for `-n N` and `--last
+/// N`. A match is a record that counts towards N: any record for -n, and one that the filters
+/// select for --last.
 ///
-/// The search walks back from the ends of all partitions until it has N matches. Each step takes
-/// the newest of the partitions' last remaining records. If timestamps are out of order, an old
-/// record at the end of a partition can hide newer records before it. One look-up by time shows
-/// where to search for those. If timestamps are in order, nothing more is read.
+/// The search walks back from the ends of all partitions, always taking the newest record next,
+/// until it has N matches. If timestamps are out of order, an old record at the end of a partition
+/// can hide newer records before it. So the search also makes one look-up by time, and reads
+/// further only if that reveals such records.
 
 #include <vector>
 
@@ -18,10 +18,11 @@
 namespace spool {
 
 /// Moves the starts of one topic's closed readers so that their ranges cover the topic's last N
-/// matches. The caller then reads them through merge_by_time(). The ranges may hold extra matches,
-/// so the result is how many matches to skip first: for N = 10 and ranges with 13 matches, it is 3.
-/// What remains is the same as if each partition's last N matches were merged, and the last N of
-/// that merge were kept.
+/// matches. The caller then reads them through merge_by_time().
+///
+/// Returns how many matches the caller must skip first, since the ranges may hold too many. For
+/// N = 10 and ranges with 13 matches, the result is 3. The remaining matches are those that one
+/// would get by merging each partition's last N matches, and keeping the last N of the merge.
 ///
 /// For `-n +N`, which starts at the Nth record, it moves nothing and returns N - 1. Without -n or
 /// --last, it returns 0.
@@ -36,10 +37,11 @@ namespace spool {
                                                   const ConsumeOptions& options,
                                                   RecordDecoder& decoder, RecordCounters& counters);
 
-/// Returns a merge of the readers by timestamp, in the order that start_near_end() assumes. With -n
-/// or --last, a tie goes to the record that is farther from its partition's end. Otherwise it goes
-/// to the lower partition number. With --last, the timestamps of filtered records do not affect the
-/// order. Borrows `decoder`.
+/// Returns a merge of the readers by timestamp, in the order that start_near_end() assumes. Borrows
+/// `decoder`, which tells whether a record is a match.
+/// - Of two records with equal timestamps, the one in the lower partition comes first. With -n or
+///   --last, the one that is farther from its partition's end comes first instead.
+/// - With --last, the timestamps of filtered records do not affect the order.
 [[nodiscard]] TimeMerge merge_by_time(std::vector<PartitionReader*> readers,
                                       const ConsumeOptions& options, RecordDecoder& decoder);
 

@@ -1,11 +1,11 @@
 #pragma once
 /// Reads input files so that `spool produce --resume` and `-f` can recognize them by their text,
 /// which is their content after decompression and conversion to UTF-8. FileTracker owns the
-/// inspector, and passes it to decide_identities().
+/// inspector, and passes it to decide_identities(), which tells known files from new ones.
 ///
-/// A scan calls forget_file(), then the overrides in any order, and at last end_scan(). If an
-/// override fails with Errc::kDeleted, the file has changed since it was listed, and the scan must
-/// start over.
+/// A scan calls forget_file(), then any of the FileInspector functions, and at last end_scan().
+/// Errc::kDeleted from one of them means that the file has changed since it was listed, and the
+/// scan must start over.
 
 #include <map>
 #include <optional>
@@ -20,7 +20,8 @@ namespace spool {
 class DiskInspector final : public FileInspector {
  public:
   /// `whole` is --whole, which makes each file one record. `settle_ms` is how long a file must be
-  /// unchanged to count as finished, or nullopt if files may always grow. Borrows `active_paths`.
+  /// unchanged to count as finished, or nullopt if files may always grow. Borrows `active_paths`,
+  /// which tells logs from their rotations.
   DiskInspector(FileText::Decoding decoding, bool whole, std::optional<std::int64_t> settle_ms,
                 const ActivePathIndex& active_paths)
       : decoding_(std::move(decoding)),
@@ -35,26 +36,33 @@ class DiskInspector final : public FileInspector {
   /// - `encoding`, if given, replaces the command's --encoding.
   [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_active_path,
                                             const std::optional<std::string>& encoding) const;
-  /// Closes the file that was read last. After the first call, affords_check() is stricter.
+  /// Closes the file that was read last. The first call also ends the run's first scan, for which
+  /// affords_check() has a higher limit.
   void end_scan();
 
   /// Returns up to `bytes` from the start of the text. The result is valid until the next call.
   Result<std::string_view> start(const FoundFile& file, std::int64_t bytes) override;
-  /// Compares the first `text.bytes` of the file's text with that checksum.
+  /// Returns whether the file's text equals, begins with, differs from or is shorter than the text
+  /// whose length and checksum are `text`.
   Result<Comparison> compare(const FoundFile& file, TextChecksum text) override;
-  /// Returns the one of `earlier_encodings` in which the file begins with the stored text of
-  /// `known`, or nullopt if there is none.
+  /// Tries each of `earlier_encodings`, and returns the first in which the file begins with the
+  /// text that was stored from `known`. Returns nullopt if there is none.
   Result<std::optional<EarlierEncoding>> earlier_encoding(const FoundFile& file,
                                                           const TrackedFile& known) override;
   /// Returns whether the text just before position `end` matches the checksum `tail`.
   Result<bool> has_tail(const FoundFile& file, std::int64_t end, TextChecksum tail) override;
-  /// Returns whether there is time to compare() `bytes` of the file now. A run's first scan allows
-  /// 64 MiB for each file. Later scans allow 16 MiB for each file and about 4 MB a second in total,
-  /// and nothing for a file that a process is seen to write.
+  /// Returns whether there is time to compare() `bytes` of the file now.
+  /// - A run's first scan allows 64 MiB for each file.
+  /// - Later scans allow 16 MiB for each file, and about 4 MB a second in total. They allow nothing
+  ///   for a file that a process is seen to write.
+  ///
+  /// `activity` says whether the file has grown. An unchanged file may run ahead of the 4 MB a
+  /// second, so that a busy file cannot use up the budget.
   bool affords_check(const FoundFile& file, std::int64_t bytes, Activity activity) override;
-  /// Describes `copy` if `original` begins with all of the copy's text, or else returns nullopt.
-  /// The result is cached until either file changes. The caller vouches that the first `unchanged`
-  /// bytes of `original` are the same as in earlier calls.
+  /// Tests whether `original` begins with all the text of `copy`. If so, returns that text's
+  /// checksum and whether the copy is complete; otherwise nullopt. The result is cached until
+  /// either file changes. The first `unchanged` bytes of `original` must be the same as in earlier
+  /// calls, so that they need not be compared again.
   Result<std::optional<Copy>> as_copy(const FoundFile& copy, const FoundFile& original,
                                       std::int64_t unchanged) override;
   /// Returns whether the file is seen to be open for writing, or has changed since it was listed.
@@ -63,7 +71,8 @@ class DiskInspector final : public FileInspector {
   /// `settle_ms`, a file that was modified in the last minute counts as being written.
   Result<bool> may_be_written(const FoundFile& file) override;
   /// Returns whether the file is still open for writing or has changed within `settle_ms`. Returns
-  /// false without `settle_ms`. `known` is the tracked entry of the file, or null.
+  /// false without `settle_ms`. `known` is what earlier scans have recorded about the file, or null
+  /// if it is new.
   Result<bool> is_settling(const FoundFile& file, const TrackedFile* known) override;
   /// Returns whether --follow holds the file open, and the file still has a name in some folder.
   bool exists_elsewhere(const TrackedFile& file) override {

@@ -25,7 +25,8 @@ namespace spool {
 /// so any spelling will do that is the same in each run.
 struct OptionSignature {
   struct Group {
-    std::string text;  ///< The group has changed if this has.
+    /// All options of the group as one text. Runs are compared by this.
+    std::string text;
     /// Each option's text by its name, for messages. The text is empty if the option is not given.
     std::map<std::string_view, std::string> options;
   };
@@ -36,17 +37,17 @@ struct OptionSignature {
   /// because the rerun has to repeat the records that were stored after the checkpoint.
   Group records;
   Group contents;  ///< These shape the records. A change is allowed, but reported.
+  /// The value of --encoding, or "".
   std::string encoding;
-  /// The `records.text` that this run would have without --on-bad and --dead-letter. It is accepted
-  /// as the last run's too, so that the user can add those options after a run has stopped at a bad
-  /// record. They do not change how the earlier records are numbered.
+
+  // The next three are texts that also count as equal to the last run's, to allow harmless changes.
+  /// `records.text` without --on-bad and --dead-letter. The user may add those options after a run
+  /// has stopped at a bad record, because they do not renumber the earlier records.
   std::string stopping_records = {};
-  /// Another `framing.text` that is accepted as the last run's, because it gives the same
-  /// positions. If this run has --input tsv-escaped, it is the text for --input tsv.
+  /// With --input tsv-escaped, the `framing.text` of --input tsv, which gives the same positions.
   std::string earlier_framing = {};
-  /// The `framing.text` that this run would have without --no-header. If the job has saved this
-  /// text, the run is accepted and the saved text stays. So --no-header can serve for a single
-  /// file.
+  /// `framing.text` without --no-header. If the job has saved this text, it stays saved, so that
+  /// one run can load a single file with --no-header.
   std::string usual_framing = {};
 };
 
@@ -58,19 +59,26 @@ class FileCheckpoint {
   /// What the notes say, with the late notes applied.
   struct Saved {
     std::vector<TrackedFile> files;
-    std::optional<FileTracker::Times> times;  ///< It is nullopt if no run has saved anything.
+    /// When the job and its latest run began; nullopt if no run has saved anything.
+    std::optional<FileTracker::Times> times;
     std::vector<std::uint32_t> used_folders;  ///< As given to set_used_folders().
     SavedValidation validation;
+    /// The last timestamp that was read from each log.
     LastEventTimes log_times;
+    /// The files that --after has removed, to recognize one that arrives again.
     RemovedFiles removed;
     bool misses_files = false;  ///< A file that must be stored again is no longer tracked.
   };
-  /// Returns nullopt if a file's note or the times are malformed, or a note is of an unknown kind.
-  /// Older releases could leave out text without saving that fact. Unless `old_proof` is true, a
-  /// file that they stored therefore gets a keep reason, and --after does not delete it.
+  /// Reads the notes. Returns nullopt if a file's note or the times are malformed, or a note is of
+  /// an unknown kind.
+  ///
+  /// With some options, older releases could skip text without recording that. Pass `old_proof` as
+  /// true if the job has no such option. Otherwise each file that those releases stored gets a keep
+  /// reason, so that --after does not delete it.
   [[nodiscard]] static std::optional<Saved> parse(const InputProgress::Notes& notes,
                                                   bool old_proof);
-  // These two return a late note for the file with that TrackedFile::source.
+  // These two return a late note for the file whose ID is `source`. `dialect` is the CSV separator
+  // and header of a program's output.
   [[nodiscard]] static std::string keep_reason_note(std::int32_t source, KeepReason why);
   [[nodiscard]] static std::string dialect_note(std::int32_t source, const std::string& dialect);
 
@@ -87,8 +95,8 @@ class FileCheckpoint {
     return notes_.front().starts_with(records_) || notes_.front().starts_with(stopping_records_);
   }
   [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
-  /// Returns text such as "--pipe was added", or `unknown` if it cannot name the changed options,
-  /// as when an older release saved the notes.
+  /// Describes how the options of `group` have changed, as in "--pipe was added". Returns the text
+  /// `unknown` if it cannot name them, as when an older release saved the notes.
   [[nodiscard]] std::string changes(const OptionSignature::Group& group,
                                     std::string_view unknown) const;
   /// Returns the values of --encoding that earlier runs had and this one has not; "" is the
@@ -98,8 +106,8 @@ class FileCheckpoint {
   }
 
   /// Sets the checksums of the file arguments, and of the folders of globs, at which the job has
-  /// ever found a file. They are saved apart from the files, because --after forgets a file that it
-  /// removes. Older releases ignore them.
+  /// ever found a file. They show that an argument is no mistake, even after --after has removed
+  /// and forgotten its files. Older releases ignore them.
   void set_used_folders(const std::vector<std::uint32_t>& sums);
   void set_validation(const SavedValidation& saved) { validation_ = saved.words(); }
   void set_log_times(const LastEventTimes& times) { log_times_ = times.words(); }

@@ -17,8 +17,7 @@ namespace spool {
 
 /// Call drain() repeatedly, append more of the file to input() whenever needs_input(), and call
 /// end() when the file has no more. Concatenated gzip members or zstd frames give one text. Zeros
-/// after a gzip member are ignored, and a zstd window may have at most 128 MiB. It is for one
-/// thread.
+/// after a gzip member are ignored, and a zstd window may have at most 128 MiB. Not thread-safe.
 class FileDecompressor {
  public:
   /// Returns null unless `start` begins a gzip or zstd file. `start` is only inspected, so it must
@@ -32,7 +31,7 @@ class FileDecompressor {
   /// Returns the buffer for compressed bytes. Call it only if needs_input().
   [[nodiscard]] Buffer& input();
   /// Appends up to `bytes` of text to `out`, possibly none. Fails with Errc::kInvalid for corrupt
-  /// input, but returns the text of earlier steps first.
+  /// input. Text that was decompressed before the corrupt part is delivered first.
   [[nodiscard]] Result<void> drain(Buffer& out, std::size_t bytes);
   /// Fails with Errc::kInvalid if the input has ended within a gzip member or zstd frame.
   [[nodiscard]] Result<void> end() const;

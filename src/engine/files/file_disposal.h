@@ -2,10 +2,14 @@
 /// Carries out `spool produce --after`: deletes or moves an input file once all its text is known
 /// to be stored. FileLoader chooses the files, and calls this from one thread.
 ///
-/// FileLoader first saves the file as Progress::kLeaving in a durable checkpoint. The file is then
-/// renamed to the hidden name .spool-done.NAME, compared with the checksum of the stored text once
-/// more, and only then deleted or moved. After a kill at any point, the FileTracker finds it by its
-/// inode, or forgets it if it is gone. No rename replaces a file: a name in use gets a number.
+/// The steps are:
+/// 1. FileLoader marks the file as being removed (Progress::kLeaving) in a durable checkpoint.
+/// 2. dispose_of() renames the file to the hidden name .spool-done.NAME, compares it with the
+///    checksum of the stored text once more, and only then deletes or moves it.
+/// 3. sync() makes that durable, and the job can forget the file.
+///
+/// After a kill at any point, the next run finds the file by its inode, or forgets it if it is
+/// gone. No rename replaces a file: a name in use gets a number.
 
 #include <set>
 #include <string>
@@ -20,9 +24,9 @@ class FileDisposal {
   FileDisposal(std::string folder, const FileFinder& finder)
       : folder_(std::move(folder)), finder_(finder) {}
 
-  /// Creates the folder, if files are moved. Call it before `files` are loaded. Fails if the folder
-  /// is not writable, and with Errc::kUsage if it is on another file system, or if the command's
-  /// arguments would match the moved files and so load them again.
+  /// Creates the folder, if files are moved. Call it before loading `files`, the result of a scan.
+  /// Fails if the folder is not writable. Fails with Errc::kUsage if the folder is on another file
+  /// system, or if the command's arguments would match the moved files and so load them again.
   [[nodiscard]] Result<void> prepare(std::span<TrackedFile* const> files);
 
   /// Returns whether --after concerns the file: an argument matches its present name, or it is
@@ -32,14 +36,14 @@ class FileDisposal {
   /// go. It must stay if it has a KeepReason, or if some of its text is in no record. Pass `moved`
   /// if --after moves files instead of deleting them, because some keep reasons allow a move.
   [[nodiscard]] static std::string_view missing_proof(const TrackedFile& file, bool moved);
-  /// Returns why the file must never be deleted or moved, or "" if it is not protected. Protected
-  /// are a file that is named by a symbolic link, the files of a log directory, and spool's state
-  /// files.
+  /// Returns why the file must never be deleted or moved, or "" if it is not protected. That
+  /// applies to a file that is named by a symbolic link, the files of a log directory, and spool's
+  /// state files. `open` is the same file, opened.
   [[nodiscard]] static std::string_view protection(const TrackedFile& file, const OpenFile& open);
 
-  /// Deletes or moves the file, and sets it to Place::kGone. The file must be kLeaving and have no
-  /// missing_proof(). If it has changed or is open for writing, it stays as after keep(), and the
-  /// call still succeeds.
+  /// Deletes or moves the file, and marks it as gone. The file must be kLeaving, and its
+  /// missing_proof() empty. `decoding` is needed to read its text again. If the file has changed or
+  /// is open for writing, the disposal is cancelled as by keep(), and the call still succeeds.
   [[nodiscard]] Result<void> dispose_of(TrackedFile& file, const FileText::Decoding& decoding);
   /// Cancels a disposal: renames .spool-done.NAME back to NAME, and turns kLeaving into kStored.
   [[nodiscard]] static Result<void> keep(TrackedFile& file);

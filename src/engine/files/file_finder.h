@@ -25,18 +25,20 @@ inline constexpr const char* kSeenSuffix = ".seen";
 /// One file as a scan has found it.
 struct FoundFile {
   enum class Naming : std::uint8_t {
-    kNone,             ///< It is a tracked file, or may be the rotation of a named or tracked one.
-    kArgument,         ///< An argument is its name, or is a glob that matches it.
-    kRotationOfMatch,  ///< No glob matches it, but one would match the log whose rotation it seems.
-    kExcluded,         ///< It is not named, and --exclude matches it, so it is never loaded as new.
+    kNone,      ///< It is a tracked file, or may be the rotation of a named or tracked one.
+    kArgument,  ///< An argument is its name, or is a glob that matches it.
+    /// No glob matches it, but it looks like a rotation of a match: a.log.1 for `*.log`.
+    kRotationOfMatch,
+    kExcluded,  ///< It is not named, and --exclude matches it, so it is never loaded as new.
   };
   std::string path;
   FileVersion version;
   Naming naming = Naming::kNone;
   bool literal = false;  ///< An argument without wildcards names it.
-  // The rest is set only with kArgument. If app.log and app.log.1 are both named, app.log.1 gets
-  // the `rank`, `name` and `active_path` of app.log.
-  /// The number of folders in `name` from the glob's first wildcard on: 1 for `in/*/a.log`.
+  // The rest is set only if named(). A named rotation takes the `rank`, `name` and `active_path` of
+  // its named log: app.log.1 gets those of app.log.
+  /// How many folders of `name` come at or after the glob's first wildcard: 1 for `in/*/a.log`. If
+  /// the job is moved, these folders must keep their names for the file to be recognized.
   std::uint16_t wild_folders = 0;
   std::uint32_t rank = 0;        ///< It orders the files as the command line does.
   std::string name = {};         ///< The name as the user gave it, or as a glob matched it.
@@ -51,9 +53,9 @@ using FoundFiles = std::map<std::string, FoundFile, std::less<>>;
 struct FileSnapshot {
   FoundFiles found;   ///< The readable regular files.
   FoundFiles absent;  ///< The paths that the arguments give, but that lead to no readable file.
-  /// Maps the path of a named file to the active path of the log that it may be a rotation of. It
-  /// has only rotations such as old/app.log.1 (in another folder) and app.1.log (with the number
-  /// before the extension), whose `active_path` is not that of their log.
+  /// Links a named rotation to its log where `active_path` does not: the key is the rotation's
+  /// path, and the value the log's active path. That concerns rotations in another folder
+  /// (old/app.log.1) or with the number before the extension (app.1.log).
   std::map<std::string, std::string, std::less<>> logs;
 
   /// Returns the entry of `found`, or null.
@@ -88,10 +90,11 @@ class FileFinder {
   [[nodiscard]] std::optional<std::string> expected_log(const TrackedFile& file) const;
   /// Returns whether --exclude matches `path`. Use it for files that are not named.
   [[nodiscard]] bool excludes(const std::string& path) const;
-  /// Lists the files. With `include_dormant`, it also searches for the tracked files that this
-  /// run's arguments do not match. Fails if a literal argument (one without wildcards) is not a
-  /// regular file. Without -f, it also fails if a literal argument cannot be read. A missing file
-  /// is no error if the job has had a file of that name before.
+  /// Lists the named files, the `tracked` files and their possible rotations. A tracked file that
+  /// this run's arguments do not match is searched for only with `include_dormant`.
+  ///
+  /// Fails if a literal argument (one without wildcards) is not a regular file or, without -f,
+  /// cannot be read. A missing file is no error if the job has had a file of that name before.
   [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked,
                                           bool include_dormant);
   /// Returns whether `path` is the resume file or one of the files that spool keeps beside it.
@@ -107,8 +110,8 @@ class FileFinder {
   /// Returns the folders that the last find() depended on, which -f watches.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
   /// Returns checksums of the last 256 literal arguments and folders of globs at which a file was
-  /// found, oldest first. With --after they are saved, because the job forgets the files that it
-  /// removes, and their absence must not count as a mistake.
+  /// found, oldest first. They are saved with --after, so that a later run does not report an
+  /// argument as a mistake when --after has merely removed its files.
   [[nodiscard]] const std::vector<std::uint32_t>& used_folders() const { return used_folders_; }
 
  private:

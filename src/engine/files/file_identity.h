@@ -1,20 +1,21 @@
 #pragma once
 /// Decides, for `spool produce --resume` and `-f`, which of the files on disk were already read and
 /// which are new, so that a rotation neither loses nor repeats records. FileTracker calls
-/// decide_identities() in each scan, and applies the verdicts. The decision changes nothing, and
-/// reads files only through FileInspector.
+/// decide_identities() in each scan, and applies the verdicts, which say what became of each file.
+/// The decision changes nothing, and reads files only through FileInspector.
 ///
 /// A file's identity is its inode and birth time. A file is named if an argument matches it, and
-/// tracked if an earlier scan has recorded it. The rules apply in this order:
+/// tracked if an earlier scan has recorded it. Its stored text is the part that is already loaded.
+/// The rules apply in this order:
 ///
 /// 1. A file with a known identity is the same file, whatever its name, if it still has the stored
 ///    text.
 /// 2. A tracked file that rule 1 does not find is lost. Reading continues in a file that has all of
-///    the stored text and a related name. The candidates, in order, are a compressed, decompressed
-///    or rotated copy; a new file under the old name; and an editor's backup. If the job was moved
-///    to another folder, a restored copy there counts as having the old name. If a newer file has
-///    taken over from the lost log, any named file with the log's stem (`app` for app.log) is a
-///    candidate.
+///    the stored text and a related name. The candidates, in order, are:
+///    - a compressed, decompressed or rotated copy;
+///    - a new file under the old name, or under that name in the folder to which the job was moved;
+///    - an editor's backup;
+///    - any named file with the log's stem (`app` for app.log), if the log has a newer file.
 /// 3. A compressed, decompressed or rotated copy of a file that still exists is skipped, since the
 ///    copy takes a while to make.
 /// 4. Any other file is new, if it is named or is a rotation that was made since the job began.
@@ -71,8 +72,9 @@ class FileInspector {
   [[nodiscard]] virtual Result<bool> has_tail(const FoundFile& file, std::int64_t end,
                                               TextChecksum tail) = 0;
   enum class Activity : std::uint8_t { kGrown, kUnchanged };
-  /// Returns whether there is time now to compare() `bytes` of a file that has grown, or that is
-  /// unchanged but was only checked at both ends. A true answer uses up some of the budget.
+  /// Returns whether there is time now to compare() `bytes` of the file. `activity` says why the
+  /// check is wanted: the file has grown, or it is unchanged but only its two ends were compared. A
+  /// true answer uses up some of the budget.
   [[nodiscard]] virtual bool affords_check(const FoundFile& file, std::int64_t bytes,
                                            Activity activity) = 0;
 
@@ -95,7 +97,8 @@ class FileInspector {
   [[nodiscard]] virtual Result<bool> may_be_written(const FoundFile& file) {
     return is_being_written(file);
   }
-  /// Returns whether --settle has yet to find the file finished. `known` is its entry, or null.
+  /// Returns whether the file is still open for writing, or has changed within the time of
+  /// --settle. `known` is the TrackedFile for it, or null if it is new.
   [[nodiscard]] virtual Result<bool> is_settling(const FoundFile& file,
                                                  const TrackedFile* known) = 0;
   /// Returns whether -f holds the file open, and it still has a name somewhere.
@@ -108,7 +111,8 @@ struct IdentityRules {
   bool atomic_files = false;  ///< --resume --transaction stores each file whole or not at all.
   /// The files are written once and then left alone, so they are not treated as growing logs.
   bool finished = whole || atomic_files;
-  /// This is the first scan of the run, which also searches for the files that no argument covers.
+  /// This is the first scan of the run, which also searches for the tracked files that no argument
+  /// matches.
   bool first_scan = false;
   /// When the job began. It is nullopt in the very first scan of the job, which therefore loads no
   /// rotation that is not named.
@@ -127,7 +131,7 @@ struct TrackedVerdict {
     kLost,        ///< No file has its text.
     // The last two are only for a tracked file of which no record can be in the target yet.
     kWaiting,  ///< It is the short file that has replaced another one.
-    kDropped,  ///< Its file has turned out to continue or copy another one.
+    kDropped,  ///< It turned out to continue or copy another tracked file, so it is forgotten.
   };
   /// How the file in which reading continues relates to the tracked file:
   /// - kCompressed: it has the tracked file's last name, apart from any .gz or .zst.
@@ -149,12 +153,14 @@ struct TrackedVerdict {
   Kind kind = Kind::kUnobserved;
   Reason reason = Reason::kNone;  ///< It is set exactly with kContinued.
   Loss loss = Loss::kNone;
+  /// Whether all of the stored text was compared, or only its two ends.
   TrackedFile::Checked checked = TrackedFile::Checked::kAllText;
   /// Where it is, with kSame, kContinued and kWaiting; else null.
   const FoundFile* at = nullptr;
   /// After a move of the job, the named file that now stands for its active path; else null.
   const FoundFile* restored_active_path = nullptr;
-  TextChecksum copied = {};       ///< The new value of TrackedFile::copied.
+  /// The checksum of a verified copy of the file, as copytruncate makes it before it empties a log.
+  TextChecksum copied = {};
   TextChecksum copied_tail = {};  ///< The last bytes of `copied`, with Reason::kShortCopy.
 };
 
@@ -170,7 +176,8 @@ struct FoundVerdict {
     kBeginsAlike,  ///< It is new, but it begins like `other`.
     kCopy,         ///< It is a copy of `other`.
     kSameText,     ///< It is a compressed copy of `other`, or a new file with the same text.
-    /// It is a copy of `other`, unless that was truncated and repeats the text.
+    /// It seems to be a copy of `other`. But `other` may instead have been truncated, and then have
+    /// got the same text again.
     kOutgrownCopy,
     kBackup,            ///< It is named like an editor's backup of `other`.
     kPossibleRotation,  ///< No argument matches it, but it may be a rotation of `other`.
@@ -180,10 +187,13 @@ struct FoundVerdict {
   Kind kind = Kind::kNew;
   Reason reason = Reason::kNone;
   std::string other = {};  ///< The path to which `reason` refers.
-  // With kNew and kWaiting, at least one of the next two gives its entry a name and an active path.
+  // With kNew and kWaiting, at least one of the next two is set. The new TrackedFile takes its name
+  // and active path from them.
   const FoundFile* named = nullptr;  ///< The file itself or its log, if an argument matches it.
-  const TrackedFile* relative = nullptr;  ///< The last file in scope with that active path.
-  bool tracked = false;                   ///< It has an entry already, which is not begun().
+  /// The latest tracked file of the same log that the arguments cover.
+  const TrackedFile* relative = nullptr;
+  /// The file is tracked already, but none of its records can be in the target yet.
+  bool tracked = false;
 };
 
 /// The verdicts point into the arguments of decide_identities(), which must outlive them.
@@ -192,16 +202,18 @@ struct Identities {
   std::vector<FoundVerdict> found;      ///< The oldest file comes first.
 };
 
-/// Applies the rules above. No found file continues two tracked ones. Fails only if `inspector`
-/// does.
+/// Applies the rules at the top of this file to the tracked `files` and this scan's listing,
+/// `snapshot`. `active_paths` is the index of `files`. No found file continues two tracked ones.
+/// Fails only if `inspector` does.
 [[nodiscard]] Result<Identities> decide_identities(const std::vector<TrackedFile>& files,
                                                    const ActivePathIndex& active_paths,
                                                    const FileSnapshot& snapshot,
                                                    const IdentityRules& rules,
                                                    FileInspector& inspector);
 
-/// Returns whether `found` begins with both the `head` and the `stored` text of `file`, in this
-/// run's encoding or an earlier one of the job. With `exactly`, no text may follow the stored text.
+/// Returns whether `found` begins with the text that is known of `file`: its first bytes (`head`)
+/// and its `stored` text. The encoding may be this run's or an earlier one of the job. With
+/// `exactly`, no text may follow the stored text.
 [[nodiscard]] Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
                                       FileInspector& inspector);
 

@@ -11,12 +11,15 @@
 /// With -f it then waits for a change and begins another pass. A file that is truncated or replaced
 /// during a pass gives Errc::kDeleted internally, which only causes a new scan.
 ///
+/// To fingerprint a file is to take checksums of its first bytes, by which later scans recognize
+/// it.
+///
 /// An atomic file (--resume --transaction) is stored whole or not at all. It is read only once its
 /// writer has finished, and checkpoints fall only between files. If the file is bad or changes
 /// while it is read, the transaction is dropped, and the command restarts within the process from
-/// the last checkpoint. After a restart for a bad file, the loader leaves that file out. It also
-/// holds the records of each small file in memory until the file is accepted, so that further bad
-/// files need no restart.
+/// the last checkpoint. After a restart for a bad file, the loader leaves that file out. The loader
+/// then also holds the records of each small file in memory until the file is accepted, so that
+/// further bad files need no restart.
 
 #include <map>
 #include <memory>
@@ -62,9 +65,11 @@ class FileLoader {
     std::map<std::int32_t, FailedFile> failed;  ///< The key is TrackedFile::source.
     /// With --strict, the load fails at this bad atomic file once the files before it are stored.
     std::optional<std::pair<FileId, Error>> stop;
-    std::set<std::string> reported;  ///< It has a key for each file and kind of message so far.
+    /// The messages given so far, by file and kind, so that a restart does not repeat them.
+    std::set<std::string> reported;
     FileValidator::RestartState validator;
-    std::optional<Errc> failure;  ///< This is the last error that was passed to skip_file().
+    /// The code of the last error for which a file was skipped.
+    std::optional<Errc> failure;
   };
   /// Everything that these refer to must outlive the loader.
   struct Parts {
@@ -77,15 +82,17 @@ class FileLoader {
     RestartState& restart_state;
     Reporter reporter;
   };
-  /// Restores the tracked files from the producer's resume file, if it has one. Fails if a named
-  /// file cannot be read, and with Errc::kConflict if the resume file is not understood.
+  /// Restores the tracked files from the producer's resume file, if it has one. Fails if a file
+  /// argument cannot be read, and with Errc::kConflict if the resume file is not understood.
   [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const Parts& parts);
 
   /// Loads the files until all are read (without -f) or the sink says to stop, and saves a last
-  /// checkpoint. `numbers` is null without --resume. Fails with Errc::kConflict if the options
-  /// differ from the last run's in a way that `signature` forbids. Without -f, it fails at the end
-  /// if it has skipped a file. To learn whether the producer has failed, call the producer's
-  /// finish().
+  /// checkpoint. `signature` describes this run's options. `numbers` numbers the records so that a
+  /// rerun can drop repeats; it is null without --resume.
+  /// - Fails with Errc::kConflict if an option has changed that must be the same as in the last
+  ///   run.
+  /// - Without -f, fails at the end if it has skipped a file.
+  /// - To learn whether the producer has failed, call the producer's finish().
   [[nodiscard]] Result<void> run(const OptionSignature& signature, RecordNumbers* numbers);
   /// Returns the TrackedFile::source of the atomic file whose transaction run() has dropped, if
   /// any. The caller must then restart the command.
@@ -151,13 +158,16 @@ class FileLoader {
   /// Starts to record which fields of --where and --jq occur in the file's records (its evidence),
   /// so that --after notices a mistyped expression.
   void begin_evidence(TrackedFile& file);
-  /// Sets TrackedFile::lacks_data from that evidence. With `waits`, it may wait for the program.
+  /// Sets TrackedFile::lacks_data, which says that the file gave no data and lacked such a field.
+  /// With `waits`, it may wait for the program's results.
   void update_lacks_data(TrackedFile& file, bool waits);
   /// Saves the files' positions. Does nothing without --resume, or while --skip-existing skips.
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
+  /// Returns the time until a checkpoint is due. `caught_up` says that -f has read all files to the
+  /// end.
   [[nodiscard]] std::int64_t checkpoint_wait_ms(bool caught_up);
   [[nodiscard]] Result<void> checkpoint_if_due(bool caught_up = false);
-  /// Makes the next checkpoint rewrite the file's line.
+  /// Makes the next checkpoint rewrite the file's line in the resume file.
   void touch(const TrackedFile& file);
   /// Returns true only the first time that it is asked about this kind of message for the file.
   [[nodiscard]] bool is_first_report(const TrackedFile& file, std::string_view kind);
@@ -251,7 +261,9 @@ class FileLoader {
   [[nodiscard]] Result<std::vector<TrackedFile*>> scan(const WrittenPaths& written);
   // The next two, and follows_unfinished_rotation(), keep a log's records in order across a
   // rotation.
+  /// Returns whether `file` is a rotation whose held-back last record is about to be loaded.
   [[nodiscard]] bool is_ending_rotation(const TrackedFile& file) const;
+  /// Returns whether `file`, the successor of such a rotation, must still wait for that record.
   [[nodiscard]] bool waits_for_rotation(TrackedFile& file, std::int64_t now_ms);
   [[nodiscard]] Result<void> fingerprint_all(const std::vector<TrackedFile*>& files,
                                              std::int64_t now_ms);
@@ -261,9 +273,13 @@ class FileLoader {
                                         std::int64_t now_ms);
   [[nodiscard]] Result<Next> run_pass(const WrittenPaths& written);
   // These three carry out --after.
+  /// Returns whether the file's writer has finished.
   [[nodiscard]] Result<bool> is_finished(TrackedFile& file);
+  /// Returns whether a stored file may be deleted or moved.
   [[nodiscard]] Result<bool> may_dispose(TrackedFile& file);
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
+  /// Waits for a change, and puts the changed files in `written`. Returns false if the load must
+  /// stop.
   [[nodiscard]] bool wait(WrittenPaths& written);
   [[nodiscard]] Result<void> load();
   [[nodiscard]] Result<void> check_signature(const OptionSignature& signature);

@@ -19,7 +19,7 @@ namespace spool {
 
 /// Returns the absolute, normalized name, without following symbolic links.
 [[nodiscard]] std::string absolute_name(const std::string& name);
-/// Returns the absolute name with all the symbolic links resolved that exist.
+/// Returns the absolute name with symbolic links resolved, as far as the path exists.
 [[nodiscard]] std::string real_name(const std::string& name);
 /// Returns the path up to and including its last slash; empty if it has none.
 [[nodiscard]] std::string folder_name(const std::string& path);
@@ -75,10 +75,11 @@ struct GlobMatches {
 /// Returns whether `path` is `base` with a number or a date before the extension, as `app.1.log`
 /// and `app-2026-01-31.log.gz` are for `app.log`.
 [[nodiscard]] bool is_rotation_with_extension(std::string_view path, std::string_view base);
-/// Returns the rotation_bases() of `path`, and the names for which is_rotation_with_extension().
+/// Returns every log name that `path` may be a rotation of, in either style: `app.log` for both
+/// `app.log.1` and `app.1.log`.
 [[nodiscard]] std::vector<std::string> possible_active_paths(std::string_view path);
 /// Returns the number of a rotation of `base`, such as 2 for `app.log.2.gz` or `app.2.log`. Returns
-/// nullopt if it has none, or if that exceeds 99,999 and so is a date.
+/// nullopt if `path` has no number, or one above 99,999, which is taken for a date.
 [[nodiscard]] std::optional<int> rotation_number(std::string_view path, std::string_view base);
 /// The year, the month, the day, and any numbers that follow them, such as those of a time.
 using RotationDate = std::array<std::int64_t, 6>;
@@ -98,15 +99,16 @@ using RotationDate = std::array<std::int64_t, 6>;
 [[nodiscard]] std::string_view backup_base(std::string_view path);
 /// Returns the path without its last extension, such as `/logs/app` for `/logs/app.log`.
 [[nodiscard]] std::string_view stem_of(std::string_view base);
-/// Tests the stem as is_named_like() does, but in any folder, and rejects the base name of `log`
-/// itself. For `/a/app.log`, it accepts `/b/app.log.1`, but neither `/a/app.log` nor `/b/app.log`.
+/// Returns whether the base name of `path`, in any folder, begins with the stem of `log` but is not
+/// the log's own name. For `/a/app.log`, it accepts `/b/app.log.1`, but neither `/a/app.log` nor
+/// `/b/app.log`.
 [[nodiscard]] bool has_stem_of(std::string_view path, std::string_view log);
 
 /// Returns whether `path` is one of the files that spool or Kafka keeps in a log directory.
 [[nodiscard]] bool is_in_log_directory(const std::string& path);
 
-/// Calls `visit` for each entry that is not known to be a folder, and for none if `folder` cannot
-/// be read. `folder` must end in a slash.
+/// Calls `visit` for each entry of `folder`, except those known to be folders. Does nothing if
+/// `folder` cannot be read. `folder` must end in a slash.
 void list_folder(const std::string& folder,
                  const std::function<void(const std::string& path, std::uint64_t inode)>& visit);
 

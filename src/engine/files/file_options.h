@@ -17,42 +17,50 @@ struct FileOptions {
   std::vector<std::string> excluded;  ///< These are the globs of --exclude.
   std::string encoding;               ///< It is empty unless --encoding names one.
   std::optional<std::string> resume;  ///< This is the path of the resume file.
-  /// A file that no process is writing counts as finished after this long without a change.
-  /// --settle sets the time. With --complete or `atomic_files`, the default is 0, or a second with
-  /// -f. If the time is unset, a file may always grow, so an unfinished last record waits for a
-  /// rotation.
+  /// How long a file must be unchanged, with no process writing it, to count as finished:
+  /// - With --settle, it is the given time.
+  /// - Otherwise, with --complete or `atomic_files`, it is 0, or one second with -f.
+  /// - Otherwise it is nullopt: a file may always grow, so a last line without a newline waits
+  ///   until the file is rotated.
   std::optional<std::int64_t> settle_ms;
   /// The user has given --settle. Time alone may then finish a file whose writers spool cannot see.
   bool settle_given = false;
   bool atomic_files = false;  ///< Each file is stored whole or not at all (--resume --transaction).
-  /// The folder into which --after moves stored files, "" if it deletes them, or nullopt without
-  /// it.
+  /// --after: the folder into which stored files are moved, or "" to delete them. With nullopt, the
+  /// files stay.
   std::optional<std::string> after;
   bool skip_existing = false;  ///< A job's first run skips the text that is already there.
   bool follow = false;         ///< --follow (-f) is given.
+  /// How the text is split into records.
   FramingOptions framing;
   std::optional<double> rate;  ///< --rate allows this many records a second.
-  /// --pipe is given. The new text of a file goes to one run of the command, so it must be read in
-  /// one go.
+  /// --pipe is given. All new text of a file then goes to one run of the --pipe command, so the
+  /// loader reads it without a break.
   bool piped = false;
   bool only_jq = false;  ///< The only program is --jq, which has no side effects.
   /// Timestamps are read from a program's results, so a log's last timestamp is known only once the
   /// program has answered.
   bool times_results = false;
-  // The next three refine `piped`.
+  // The next three are set only with `piped`, and "the command" is that of --pipe.
   /// --record-start is given, so a run of the command must end between two multi-line records.
   bool pipes_records = false;
   /// An atomic file that spool cannot decompress, such as a zip file, goes whole to the command.
   bool pipes_archives = false;
   bool pipes_table = false;  ///< The output of the command is a table with a header.
   bool reads_times = false;  ///< --timestamp-from or --timestamp-format is given.
+  /// --skip-lines is given, even if as 0. That can confirm which line is a CSV file's header.
   bool skip_lines_given = false;
-  /// How long -f pauses before it reads again. The pause counts from:
-  /// - with `piped`, the start of the last pass over the files that found new text;
-  /// - otherwise, the commit of a transaction that reached the end of all files, so that the next
-  ///   transaction does not stay open for long.
+  /// How long -f waits before it reads again, so that new text is handled in larger batches. The
+  /// command line parser derives it from --linger, which has a default with --pipe. It applies in
+  /// two cases:
+  /// - With `piped`, it limits how often the --pipe command is started. It counts from the start of
+  ///   the last pass over the files that found new text.
+  /// - With --resume into a cluster and no program, it keeps transactions short: text gathers in
+  ///   the files, and not in an open transaction. It counts from the checkpoint at the end of all
+  ///   files. Atomic files do not wait.
   std::int64_t rest_ms = 0;
-  std::optional<std::int64_t> commit_linger_ms;  ///< This is --linger, for the CommitPolicy.
+  /// The time between two commits, if --linger sets it.
+  std::optional<std::int64_t> commit_linger_ms;
 
   [[nodiscard]] bool names_one_file() const {
     return files.size() == 1 && !is_file_glob(files.front());

@@ -35,6 +35,7 @@ struct FileVersion {
   std::int64_t changed_ns = 0;   ///< This is the ctime, which a rename or chmod changes too, or 0.
   std::uint32_t attributes = 0;  ///< This is a checksum of the mode, owner and number of links.
 
+  /// Returns whether the ID, size and mtime are equal. It does not read the file.
   [[nodiscard]] bool has_same_text(const FileVersion& other) const {
     return id == other.id && size == other.size && modified_ns == other.modified_ns;
   }
@@ -71,8 +72,8 @@ class OpenFile {
   /// Flushes the file to disk, and ignores any error.
   void sync() const;
   /// Flushes the file's whole file system, which is faster than a sync() of many files. `synced`
-  /// has the devices that need no further flush, and this one is added. On a network file system,
-  /// or after an error, it calls sync() instead.
+  /// has the devices that are flushed already: they are skipped, and the file's device is added. On
+  /// a network file system, or after an error, it calls sync() instead.
   void sync_file_system(std::set<std::uint64_t>& synced) const;
 
  private:
@@ -121,7 +122,7 @@ class FileText {
   };
   static constexpr std::size_t kTailBytes = 1024;
 
-  /// Returns a reader at position 0, for which the file ends after `size` bytes. Borrows `file`.
+  /// Returns a reader at position 0, which reads at most `size` bytes of the file. Borrows `file`.
   [[nodiscard]] static Result<FileText> open(const OpenFile& file, const Decoding& decoding,
                                              std::int64_t size = INT64_MAX);
 
@@ -137,17 +138,23 @@ class FileText {
   /// Returns the first `bytes` of text, or as many as precede the end or corrupt data. It must be
   /// the first call that reads.
   [[nodiscard]] Result<std::string> start(std::size_t bytes);
-  /// Moves forward to `position`, or to the end if that comes first. Returns up to kTailBytes of
-  /// the text just before there. If `all` is given, every skipped byte is read and added to that
-  /// checksum; otherwise it seeks where it can. Fails with Errc::kCancelled on a signal.
+  /// Moves forward to `position`, and returns up to kTailBytes of the text just before where it
+  /// stops. Fails with Errc::kCancelled on a signal.
+  /// - With `all`, it reads every skipped byte and adds it to that checksum.
+  /// - Without `all`, it seeks where it can.
+  ///
+  /// If the text is too short, position() ends up below `position`. It is then the end of the text,
+  /// except that a seek in a plain() file can go beyond the end.
   [[nodiscard]] Result<std::string> skip_to(std::int64_t position, TextChecksum* all = nullptr);
   /// Fails if a compressed file is truncated. Call it after read() has returned 0.
   [[nodiscard]] Result<void> end() const {
     return decompressor_ ? decompressor_->end() : Result<void>();
   }
-  /// Returns why the encoding seems wrong, or "" if it seems right. Only text that was read, not
-  /// skipped, counts. The reason is a bad character, or that converted bytes look like UTF-8
-  /// already. Before it reports the latter, it checks that the rest of the file is UTF-8 too.
+  /// Returns why the encoding seems wrong, or "" if it seems right. Skipped text does not count.
+  /// There are two reasons:
+  /// - The text that was read has a bad character.
+  /// - The file is converted from another encoding, but its bytes look like UTF-8. To be sure, the
+  ///   function then reads the rest of the file.
   [[nodiscard]] Result<std::string> encoding_problem();
   /// Returns whether the bytes so far are valid UTF-8, although they are converted as something
   /// else.

@@ -1,11 +1,13 @@
 #pragma once
 /// Keeps the list of input files of `spool produce --resume` or `-f` up to date while they grow,
-/// are rotated, are replaced or vanish. FileLoader calls scan() before each round of reading.
+/// are rotated, are replaced or vanish. The files in that list are called tracked. FileLoader calls
+/// scan() before each round of reading.
 ///
 /// A scan lists the files with FileFinder, and lets decide_identities() say what became of each
-/// tracked file and which files are new. It then lists them again, and starts over if a rotation
-/// was in progress. Otherwise it reports losses and surprises to the user, and only then updates
-/// files(). So a loss that stops the command under --strict is found again by the next run.
+/// tracked file and which files are new. The scan then lists the files again, and starts over if a
+/// rotation was in progress. Next it warns the user, as of text that vanished before it was stored.
+/// It updates files() last, so that a loss which stops the command under --strict is found again by
+/// the next run.
 ///
 /// A log's active path is where it is written, such as app.log. Its rotations, such as app.log.1,
 /// are tracked under the same active path.
@@ -28,7 +30,7 @@ class FileTracker {
     FileFinder::Options finder;
     FileText::Decoding decoding;
     bool whole = false;  ///< With --whole, a file is one record, so a grown file is a new one.
-    /// A file is finished after so long without a change.
+    /// A file is finished after so long without a change. With nullopt, files may always grow.
     std::optional<std::int64_t> settle_ms;
     RecordCounters* counters = nullptr;  ///< It counts lost files, and must not be null.
     JobAdvice advice = {};               ///< It gives the notices that a job needs only once.
@@ -65,24 +67,26 @@ class FileTracker {
   /// last 1,000 stay in the list. But a scan drops such a file at once if its loading never began
   /// or --after removed it.
   [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
-  /// Returns the TrackedFile::source of each file that was added since the last call. A forgotten
-  /// file may have had the same number.
+  /// Returns the ID (TrackedFile::source) of each file that was added since the last call. IDs are
+  /// reused, so the caller must reset any state that it has for a forgotten file with the same ID.
   [[nodiscard]] std::vector<std::int32_t> take_added() { return std::exchange(added_, {}); }
+  /// Returns the errors of folders and files that scans could not read since the last call.
   [[nodiscard]] std::vector<Error> take_unreadable() { return finder_.take_unreadable(); }
   /// Returns the paths that the arguments gave in the last scan, but that led to no readable file.
   [[nodiscard]] const std::set<std::string>& unreadable_paths() const { return unreadable_paths_; }
   /// Returns the file that had the same active path before this one, or null.
   [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
-  /// Returns the active path of the file's log, even for a rotation that is tracked under a path of
-  /// its own, as in another folder. The result is valid until the next scan.
+  /// Returns the active path of the file's log. That is usually `file.active_path`. But a rotation
+  /// such as old/app.log.1 may be tracked under its own path, and the result is then app.log. The
+  /// result is valid until the next scan.
   [[nodiscard]] std::string_view log_of(const TrackedFile& file) const;
   /// Saves a checksum of up to 4 KiB of an atomic file that is still being written in `file.lead`,
   /// so that the file's rotation can be recognized. Does nothing if the file is not atomic, or if
   /// its loading has begun.
   void remember_unfinished_start(TrackedFile& file, const OpenFile& open) const;
-  /// Sets the `line_hashes` of an atomic file that was rolled back, so that a scan can warn if
-  /// other text overwrites it. Does nothing with --whole, or if records of the file may be in the
-  /// target.
+  /// Saves hashes of a few lines of a rolled-back atomic file in `file.line_hashes`. A scan can
+  /// then tell a correction of the file from an overwrite with other text, which deserves a
+  /// warning. Does nothing with --whole, or if records of the file may be in the target.
   void remember_refused_lines(TrackedFile& file) const;
   /// Returns the active path of the log that this compressed file is named as a rotation of, such
   /// as app.log for app.log.1.xz. Returns nullopt if no other tracked file is such a log.
@@ -109,10 +113,12 @@ class FileTracker {
   /// about to replace a tracked one, as with sed -i. That is only true with -f, and within a second
   /// of the new file's last change.
   [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;
-  /// Returns whether the file was rotated and can get no more text. It must not have grown since
-  /// the scan. In addition, a later file of its log must have text, or no process may have the file
-  /// open for writing. Where writers cannot be seen, 5 seconds without a change stand for the
-  /// latter.
+  /// Returns whether the file was rotated and can get no more text, so that an unfinished last line
+  /// can be loaded. `open` is the same file, opened. The file must not have grown since the scan,
+  /// and one of these must hold:
+  /// - A later file of its log has text.
+  /// - No process has the file open for writing.
+  /// - The kernel does not reveal writers, and the file has not changed for 5 seconds.
   [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
 
  private:

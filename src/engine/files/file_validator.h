@@ -5,6 +5,12 @@
 ///
 /// The validator opens no file, reads no clock, prints nothing and changes no TrackedFile.
 /// FileLoader gives it the facts, from one thread, and stores each KeepReason that it returns.
+///
+/// A title line of a CSV file can be mistaken for the header, so the validator knows three kinds of
+/// header:
+/// - guessed: spool is unsure that it took the right line, so --after keeps the file;
+/// - confirmed: the user has accepted it, as with a --skip-lines that points to that line;
+/// - usual: the job has stored rows under it before, and compares new files with it.
 
 #include <functional>
 #include <map>
@@ -20,6 +26,10 @@
 
 namespace spool {
 
+/// FileLoader uses it at three stages, which are the three sections below:
+/// 1. While it scans and reads any file: on_scan(), on_parsed() and on_problem().
+/// 2. Around the reading of an atomic file: begin(), end() and, on a rollback, refuse().
+/// 3. Before --after removes files: the functions from review_backlog() on.
 class FileValidator {
  public:
   using LoadStats = AtomicFileSink::LoadStats;
@@ -27,7 +37,9 @@ class FileValidator {
   struct RestartState {
     /// The atomic files that were refused for a KeepReason. The next checkpoint saves them.
     std::map<FileVersion, KeepReason> refused;
-    bool run_is_counted = false;  ///< SavedValidation::ExpectedColumns::runs includes this run.
+    /// This run is already counted among the runs that have stored rows under the job's only
+    /// header.
+    bool run_is_counted = false;
     /// The files in which this process has found a header but no row so far. Only --after fills it.
     std::set<FileId> header_only;
     /// The atomic files that were stored since the last review_backlog(). It is filled only with
@@ -37,7 +49,8 @@ class FileValidator {
   /// What FileLoader must do about a file.
   struct Verdict {
     struct Message {
-      std::string kind;  ///< FileLoader prints one message of each kind for a file.
+      /// Identifies the message. FileLoader prints each kind only once for a file.
+      std::string kind;
       Diagnostic diagnostic;
     };
     KeepReason keep_reason = KeepReason::kNone;  ///< It replaces the file's keep reason.
@@ -49,7 +62,8 @@ class FileValidator {
   /// Checks the records of a stored file against the topic's present retention.
   using RetentionRisk = std::function<AtomicFileSink::Risk(const LoadStats&)>;
 
-  /// Borrows `options` and `restart_state`. `saved` and `files` come from the same checkpoint.
+  /// Borrows `options` and `restart_state`. `strict` is --strict. `saved` and `files` come from the
+  /// same checkpoint.
   FileValidator(const FileOptions& options, bool strict, SavedValidation saved,
                 const std::vector<TrackedFile>& files, RestartState& restart_state,
                 RerunHint rerun_hint);
@@ -58,56 +72,66 @@ class FileValidator {
 
   /// Returns what each checkpoint must save: the job's usual headers, and why files were kept.
   [[nodiscard]] const SavedValidation& saved() const { return saved_; }
-  /// Call this after each scan for input files. It forgets the files that are not in `all`. If a
-  /// file in `found` was stored with a guessed header, and this run's --skip-lines points to the
-  /// same line, that header becomes confirmed.
-  void on_scan(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
 
-  // The next two serve any file that is being read, atomic or not.
-  /// Returns the file's new keep reason, after a TextParser::parse(). A header without a row is
-  /// such a reason, and the first row clears it.
+  // 1. For any file, atomic or not.
+  /// Call this after each scan. `all` is every tracked file; the validator forgets any others.
+  /// `found` is the files that the scan returned for reading. If one of these was stored with a
+  /// guessed header, this run's --skip-lines can confirm that header.
+  void on_scan(const std::vector<TrackedFile>& all, const std::vector<TrackedFile*>& found);
+  /// Returns the file's new keep reason. Call it with the outcome of each TextParser::parse(). A
+  /// header without a row is a keep reason, which the first row clears.
   [[nodiscard]] KeepReason on_parsed(const TrackedFile& file,
                                      const TextParser::ParseProgress& parsed);
-  /// Decides about a problem in the text, which `what` describes. With --after or --strict, an
-  /// atomic file is refused. In all other cases the user is warned, and the file gets
-  /// `keep_reason`. The reason is left out if an earlier run refused the same version of the file
-  /// for it, because the user is then storing the file on purpose.
+  /// Decides about a problem in the text, such as a wrong encoding, which `what` describes.
+  /// - If the file `is_atomic`, and --after or --strict is given, the file is refused.
+  /// - Otherwise the file is stored and gets `keep_reason`. The verdict has a warning, unless the
+  ///   file has that reason already, or the producer or the CSV reader gives the warning.
+  ///
+  /// If the same version of the file was refused for `keep_reason` before, the user is now storing
+  /// it on purpose, so the file does not get that reason.
   [[nodiscard]] Verdict on_problem(const TrackedFile& file, KeepReason keep_reason,
                                    const Diagnostic& what, bool is_atomic);
 
-  // For an atomic file, call begin(), read the text, and call end(). Call refuse() on a rollback.
+  // 2. For an atomic file: call begin(), read the text, and call end(). If the reading fails or a
+  //    Verdict has a refusal, call refuse() and roll the file back.
   void begin(const TrackedFile& file);
-  /// Returns the check that the reader must feed with the first lines of the file.
+  /// Returns the check that the CSV reader must feed with the first lines of the file.
   [[nodiscard]] HeaderCheck& header_check() { return current_.header_check; }
   /// Returns whether earlier text of this file was already stored at begin().
   [[nodiscard]] bool is_appended() const { return current_.is_appended; }
-  /// Validates the whole file. `has_record` says whether its text had a record, stored or not.
-  /// - If the wrong line was clearly taken as the header, or all records are older than
-  ///   retention.ms, on_problem() decides.
-  /// - If the header has none of the job's usual column names, only --strict refuses the file.
-  /// - If --where or --jq seems mistyped and leaves no record of a new file, the file is refused,
-  ///   provided that --after would delete it.
-  /// - A guessed header, some expired records, or a size above retention.bytes only give a keep
-  ///   reason, which review() can clear.
+  /// Validates the file once all of it is read. `stats` compares its records with the topic's
+  /// retention. `has_record` says whether its text had a record, stored or not. The outcomes are:
+  /// - The header is clearly the wrong line, or all records are older than retention.ms: the file
+  ///   is treated as in on_problem().
+  /// - The header has none of the job's usual column names: --strict refuses the file. Without
+  ///   --strict, the header counts as guessed.
+  /// - A new file gives no record, and --where or --jq seems mistyped: the file is refused if
+  ///   --after would delete it.
+  /// - The header is guessed, some records are expired, or the file exceeds retention.bytes: the
+  ///   file gets a keep reason, which review() can clear.
   [[nodiscard]] Verdict end(const TrackedFile& file, const LoadStats& stats, bool has_record);
   /// What the user is told about a rollback.
   struct Refusal {
     Error why;
-    /// If it is false, `why` is only a warning: the file stays unread for a corrected expression.
+    /// False if the cause is a mistyped --where or --jq. `why` is then only a warning, and the file
+    /// stays unread until a run has the corrected expression.
     bool is_failure = true;
   };
-  /// Remembers a rollback, whatever its cause, and corrects the hints if the header explains it.
+  /// Records that the file is rolled back because of `why`, and returns the error for the user. If
+  /// a wrong header explains the error, the hints say how to choose the right line.
   [[nodiscard]] Refusal refuse(const TrackedFile& file, Error why);
 
-  // --after calls the rest in this order, before it deletes or moves stored files.
-  /// Finds the atomic files whose records retention.bytes may delete to make room for the files
-  /// that were stored after them. It considers those stored since the last call, and returns each
-  /// with its new keep reason. `files` must be in the order of loading.
+  // 3. Before --after deletes or moves files, FileLoader calls review_backlog() once. For each file
+  //    it then calls review(), missing_proof() and, if the file must stay, explain_stay().
+  /// Finds the files that exceed retention.bytes together with the files stored after them, so that
+  /// retention may delete their records. Returns each with its new keep reason. It considers the
+  /// atomic files stored since the last call. `files` must be in the order of loading.
   [[nodiscard]] std::vector<std::pair<TrackedFile*, KeepReason>> review_backlog(
       const std::vector<TrackedFile*>& files);
   struct Review {
     KeepReason keep_reason = KeepReason::kNone;
     bool has_changed = false;  ///< The keep reason or saved() may have changed.
+    /// What the user can do to clear the keep reason.
     Hints remedies = {};
   };
   /// Checks whether a stored atomic file's keep reason still holds. The reason ends when the user
@@ -117,7 +141,8 @@ class FileValidator {
   /// Returns why --after must keep the file, in words for the user, or "" if all of it is known to
   /// be stored. --after move accepts some keep reasons that deletion does not.
   [[nodiscard]] std::string_view missing_proof(const TrackedFile& file) const;
-  /// Returns the whole message for a file with missing_proof(). `remedies` come from its review().
+  /// Returns the whole message for a file whose missing_proof() is not empty. `remedies` come from
+  /// its review().
   [[nodiscard]] Diagnostic explain_stay(const TrackedFile& file, Hints remedies);
 
  private:

@@ -14,23 +14,29 @@
 
 namespace spool {
 
-/// It is for one thread, and its times are on the steady clock.
+/// Call on_scan() after each full scan. Then wait until fd() is readable or latest_scan_ms() has
+/// come, and ask take_written() what to read. It is for one thread, and its times are on the steady
+/// clock.
 class FileWatch {
  public:
   /// Borrows `finder`. Without `follow` it watches nothing, and only times the scans.
   FileWatch(const FileFinder& finder, bool follow) : finder_(finder), watcher_(follow) {}
 
-  /// Times a full scan that has just ended, and watches the folders that the finder now has.
+  /// Records the duration of the full scan that began at `began_ms` and has just ended, and watches
+  /// the folders that the scan depended on.
   void on_scan(std::int64_t began_ms);
-  /// Returns how long a scan takes: the shorter of the last two, in case the process was stopped.
+  /// Returns how long a scan takes. That is the shorter of the last two durations, because one may
+  /// include a time in which the process was suspended.
   [[nodiscard]] std::int64_t scan_ms() const { return scan_ms_; }
   /// Returns a descriptor that is readable when take_written() has news, or -1 without inotify.
   [[nodiscard]] int fd() const { return watcher_.fd(); }
   /// Returns the earliest time for the next scan, which leaves a rest of four times scan_ms().
   [[nodiscard]] std::int64_t earliest_scan_ms() const;
-  /// Returns when a scan is due even without news, because not every file system reports changes.
-  /// That is 1 to 60 seconds after the last scan, depending on scan_ms(). If a folder is not
-  /// watched or only newly so, it is 200 ms after the last scan, but not before earliest_scan_ms().
+  /// Returns when a scan is due even without an event, because not every file system reports
+  /// changes:
+  /// - Normally, 1 to 60 seconds after the last scan, depending on scan_ms().
+  /// - If a folder was not watched during the last scan, 200 ms after that scan, but not before
+  ///   earliest_scan_ms().
   [[nodiscard]] std::int64_t latest_scan_ms() const;
   /// Returns the real paths of the files that were written to since the last call, except the job's
   /// own state files. Returns nullopt if a full scan is needed: another event has occurred, such as

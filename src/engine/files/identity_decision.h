@@ -3,15 +3,15 @@
 /// is the implementation of decide_identities(), which file_identity.cc and archived_logs.cc share.
 /// It applies the four rules of file_identity.h:
 /// 1. A file with a known inode and the stored text is the same file.
-/// 2. A tracked file that is not found so is lost, and may continue in a file with a related name
-///    and the stored text.
+/// 2. A tracked file (one from an earlier scan) that rule 1 does not find is lost, and may continue
+///    in a file with a related name and the stored text.
 /// 3. A copy of a file that still exists is skipped.
 /// 4. Any other file is new, if it is named (an argument matches it) or was rotated since the job
 ///    began.
 ///
 /// A log's active path is where it is written, such as app.log, and its generations are the files
-/// that have been there in turn. The owner of a found file is the tracked file that it is or
-/// continues.
+/// that have been there in turn. A found file is one that this scan has listed. Its owner is the
+/// tracked file that it turns out to be or to continue. A verdict is the decision about one file.
 
 #include <map>
 #include <set>
@@ -81,6 +81,8 @@ class IdentityDecision {
   void add_lost_file(const TrackedFile& file, const FoundFile* restored_active_path);
   /// Returns the lost files whose names are related to that of `found`. No others are compared.
   [[nodiscard]] std::vector<const LostFile*> lost_relatives(const FoundFile& found) const;
+  /// Returns how `found` may continue `lost`, or kNone. `wanted` is the relation that is being
+  /// tried.
   [[nodiscard]] Reason may_continue(const LostFile& lost, const FoundFile& found, Reason wanted);
   [[nodiscard]] Result<bool> is_same_generation(const LostFile& lost, const FoundFile& found);
   [[nodiscard]] Result<bool> is_short_copy(const TrackedFile& file, const FoundFile& found);
@@ -92,7 +94,8 @@ class IdentityDecision {
   /// Skips the compressed files that are still being made from a log under a temporary name.
   [[nodiscard]] Result<void> leave_archiving();
   void continue_in(const TrackedFile& file, const FoundFile& found, Reason reason);
-  /// Drops the entry, if any, that was made for a file before its text showed what it is.
+  /// Drops the owner of `found`, if any: an entry that was made before the file's text showed that
+  /// it continues or copies another file.
   void disown(const FoundFile& found);
   /// Updates `rotation_folders_`, `rotated_` and `copytruncated_` from where a tracked file is now.
   void remember_rotation(const TrackedFile& file);
@@ -105,7 +108,8 @@ class IdentityDecision {
   // These apply rules 3 and 4. Each decide_ function that returns a bool returns true if it has
   // dealt with the file. Otherwise it may have set a reason in `verdict`, and the file may be new.
   [[nodiscard]] Result<void> decide_unknown(const FoundFile& found);
-  /// Returns a kNew verdict with `named` and `relative` set, as far as there are such files.
+  /// Returns a kNew verdict that links `found` to its log: `named` is the file or log that an
+  /// argument matches, and `relative` the log's latest tracked file. Either may be null.
   [[nodiscard]] FoundVerdict find_family(const FoundFile& found) const;
   /// Returns whether an editor, cp(1) or a sender is writing a tracked file anew, and has not
   /// written enough to compare.
@@ -135,8 +139,8 @@ class IdentityDecision {
   FileInspector& inspector_;
   Identities out_;
   std::map<const FoundFile*, const TrackedFile*> owners_;
-  /// The found files that are undecided, oldest first. They include the files of entries that are
-  /// not begun(), which may yet turn out to continue another file.
+  /// The found files that are undecided, oldest first. They include tracked files of which nothing
+  /// is loaded, which may yet turn out to continue another file.
   std::vector<const FoundFile*> unknown_;
   /// The lost files that -f holds open and that still exist, so that no other file continues them.
   std::set<const TrackedFile*> moved_away_;

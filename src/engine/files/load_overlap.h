@@ -10,16 +10,16 @@
 
 namespace spool {
 
-/// Compares a new job that loads files with the other job. The two share input if at least one
-/// readable file meets all these conditions:
+/// Compares a new job that loads files with the other job. `options`, `signature` and `decoding`
+/// are the new job's. The two share input if at least one readable file meets all these conditions:
 /// - The new job's arguments match the file.
 /// - Its path is that of a file which the other job has begun to load, or extends that path, as
 ///   app.log.1 extends app.log.
 /// - It begins with the same text as the other job's file did.
 ///
 /// Returns kOtherInput if there is no such file, or the other job does not load files. Otherwise
-/// returns kSameOptions if the `framing`, `records` and `contents` of `signature` all equal the
-/// saved ones, and kSameInput if any of them differs.
+/// returns kSameOptions if the two jobs split, select and shape records with the same options, and
+/// kSameInput if they do not.
 [[nodiscard]] JobOverlap overlap_of_load(const FileOptions& options,
                                          const OptionSignature& signature,
                                          const FileText::Decoding& decoding,

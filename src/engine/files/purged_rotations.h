@@ -1,8 +1,10 @@
 #pragma once
-/// Finds the logs whose rotations may have been purged before any run of `spool produce --resume`
-/// saw them, as when the job runs too seldom. FileTracker calls it in each scan, and warns the
-/// user. A rotator purges the oldest rotation first, so nothing is missing while any tracked file
-/// of the log survives.
+/// Detects that a log's rotations may have been deleted before `spool produce --resume` saw them,
+/// as when the job runs too seldom. FileTracker calls it in each scan, and warns the user. With
+/// --after it is not called, because spool then removes the known files itself.
+///
+/// Logrotate deletes the oldest rotation first. So nothing is missing as long as one file of the
+/// log that an earlier scan recorded (a tracked file) still exists, under any name.
 
 #include <vector>
 
@@ -16,10 +18,16 @@ struct RotationGap {
   const FoundFile* first_new = nullptr;     ///< The oldest rotation that is new in this scan.
 };
 
-/// Returns a gap for each log that has new rotations while all of its tracked files are lost.
-/// `identities` has this scan's verdicts; call this before they are applied to `files`, into which
-/// the result points. Pass `finished` if the files are written once, as uploads are. A number or a
-/// date in a name is then not enough to make a file a rotation.
+/// Returns a gap for each log that has new rotations, while none of its tracked files is left.
+///
+/// `files` are the tracked files, `active_paths` is their index, and `snapshot` is this scan's
+/// listing. `identities` says which tracked files the scan has found again, and which listed files
+/// are new. Call this before `files` is updated from `identities`. The result points into `files`
+/// and `snapshot`.
+///
+/// `finished` says that files are written once, as uploads are. An argument's match such as
+/// data.2.csv may then be just another upload. It counts as a rotation only with a further sign of
+/// a log, such as an earlier rotation, or logrotate's naming: app.log.1 beside app.log.
 [[nodiscard]] std::vector<RotationGap> find_rotation_gaps(const std::vector<TrackedFile>& files,
                                                           const ActivePathIndex& active_paths,
                                                           const FileSnapshot& snapshot,

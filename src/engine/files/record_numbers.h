@@ -1,10 +1,11 @@
 #pragma once
 /// Numbers the records of each input file for `spool produce --resume`. An interrupted run may have
 /// stored records after its last checkpoint. The rerun reads them again, and their numbers let the
-/// producer recognize and drop them. That requires each record to go to the same partition as
-/// before, so the partitioner is seeded from the file and the number, once in 4096 records.
+/// producer recognize and drop them.
 ///
-/// FileLoader selects the file, and the LoadSink sends the records through this class.
+/// That works only if each record goes to the same partition as before, even with a random
+/// partitioner. So this class seeds the partitioner every 4096 records, from the file and the
+/// record's number. A rerun thus repeats the same choices.
 
 #include <optional>
 #include <string_view>
@@ -15,21 +16,24 @@
 
 namespace spool {
 
-/// Call add() once for each file, select() before each reading, and send() or send_delimited() for
-/// its records, all on the producer's thread. Two kinds of ID occur. A `file` is the loader's ID of
-/// an input file (TrackedFile::source). A `source` is the index of that file's entry in the
-/// ResumeFile, which holds the number of the file's next record.
+/// Call add() for each file, select() before each reading, and then send() or send_delimited() for
+/// the records. All calls are on the producer's thread.
+///
+/// An input file has two IDs here:
+/// - `file` is the loader's ID, which callers pass. Despite the name, it is TrackedFile::source.
+/// - `source` is the index of the file's entry in the resume file. That entry holds the number of
+///   the file's next record.
 class RecordNumbers {
  public:
-  /// Returns the number of a source's last record whose results are stored, or nullopt if there is
-  /// none. The function is empty unless the command runs a program. A program's results are saved
-  /// with their partitions, so the partitioner is not seeded then.
+  /// For a job with a program: returns the number of the last record of `source` whose results are
+  /// stored, or nullopt if there is none.
   using Processed = std::function<std::optional<Offset>(std::int32_t source)>;
-  /// Borrows `file` and `topic`.
+  /// Borrows the resume file and `topic`. `processed` is empty unless the job has a program. With a
+  /// program the partitioner is not seeded, because results are saved with their partitions.
   RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed processed);
 
-  /// Gives the file a source whose numbers start at 0, unless it has one. A checkpoint must have
-  /// that source before any record of the file is committed.
+  /// Gives the file an entry in the resume file, unless it has one. Its numbers start at 0. A
+  /// checkpoint must save the entry before any record of the file is committed.
   void add(std::int32_t file);
   /// Chooses the file to which the following records belong. The file must have been added.
   void select(std::int32_t file);
@@ -39,11 +43,12 @@ class RecordNumbers {
   [[nodiscard]] bool is_ahead() const {
     return stored_end(selected_) > file_.source(selected_).next;
   }
-  /// Skips the numbers of the records that make is_ahead() true. Call it if they will never be
-  /// resent.
+  /// Moves the file's next number past the records that the target already has, so that new records
+  /// are not dropped as repeats. Call it if the old records will never be sent again, as when the
+  /// file is gone.
   void abandon(std::int32_t file);
 
-  /// Returns the source and the number of the next record.
+  /// Returns the selected file's `source`, and the number of its next record.
   [[nodiscard]] std::pair<std::int32_t, Offset> upcoming() { return {selected_, next()}; }
   /// Uses up the next `records` numbers. send() and send_delimited() call this themselves.
   void advance(std::int64_t records);
@@ -51,9 +56,10 @@ class RecordNumbers {
   /// while resuming an interrupted run of release 0.4.0 or earlier, whose numbers must be matched.
   [[nodiscard]] bool counts_refused() const { return counts_refused_; }
 
-  /// Returns whether this run must refuse the same CSV rows as release 0.9.0 and earlier, because
-  /// it resumes an interrupted run of such a release. If not, the job adopts today's rules for
-  /// good.
+  /// Returns true if this run must refuse the same CSV rows as release 0.9.0 and earlier, so that
+  /// its numbers match those of an interrupted run of such a release. This is not a pure query: if
+  /// the target had no records beyond the checkpoint at the start, it notes in the resume file that
+  /// the job uses the current rules from now on.
   [[nodiscard]] bool keeps_old_table_rules();
 
   /// Makes `from` the file's next number again, after a rollback of records that were never sent.
@@ -65,7 +71,8 @@ class RecordNumbers {
 
   // These two number their records and pass them to the TopicProducer. send() takes one record, and
   // returns false if the producer has failed. send_delimited() takes a block of plain lines, and
-  // returns how much of it was taken.
+  // returns how much of it was taken, or nullopt if the producer has failed. It stops at a line
+  // longer than `value_max`, and may take nothing; use send() then.
   [[nodiscard]] bool send(TopicProducer& topic, PartitionId partition, ProducerRecord& record);
   [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
       std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
@@ -83,7 +90,8 @@ class RecordNumbers {
   ResumeFile& file_;
   TopicProducer& topic_;
   const Processed processed_;
-  /// The number of partitions to choose from. It is an interrupted run's, if this must match it.
+  /// The number of partitions to choose from. A rerun that must repeat the choices of an
+  /// interrupted run uses that run's number.
   const std::size_t partitions_;
   std::vector<std::int32_t> sources_;  ///< It maps each file to its source, or to -1.
   std::int32_t selected_ = -1;         ///< This is the source of the selected file.

@@ -6,7 +6,8 @@
 ///
 /// A log's active path is where it is written, such as app.log, and its generations are the files
 /// that have been there in turn. With copytruncate, logrotate copies the log and then empties it,
-/// instead of renaming it. A file is named if an argument matches it.
+/// instead of renaming it. A file is named if an argument matches it, tracked if an earlier scan
+/// has recorded it, and found if this scan's listing (the `snapshot`) has it.
 
 #include <map>
 #include <string>
@@ -26,7 +27,8 @@ using FileTime = std::optional<std::int64_t>;
 enum class TimeOrder : std::uint8_t { kBefore, kSame, kAfter, kUnknown };
 enum class TimePrecision : std::uint8_t {
   kExact,
-  /// `a` also equals `b` if it has only the whole seconds, as a compressor may leave it.
+  /// The first time also equals the second if it is the second without its fraction of a second. A
+  /// compressor may copy an mtime in that way.
   kCopied,
 };
 /// Returns where `a` lies relative to `b`, or kUnknown if either is nullopt. The rules of identity
@@ -36,7 +38,8 @@ enum class TimePrecision : std::uint8_t {
 // These are shorthands for it. An unknown order makes each of them false.
 [[nodiscard]] bool is_before(FileTime a, FileTime b);
 [[nodiscard]] bool is_no_later(FileTime a, FileTime b);
-// These compare mtimes, and the last two use TimePrecision::kCopied.
+// These three compare the first argument's mtime with the second's. The last two allow for a copied
+// mtime that has lost its fraction of a second.
 [[nodiscard]] bool is_older(const FileVersion& a, const FileVersion& b);
 [[nodiscard]] bool is_older_copy(const FileVersion& copy, const FileVersion& original);
 [[nodiscard]] bool has_same_time(const FileVersion& copy, const FileVersion& original);
@@ -55,7 +58,8 @@ enum class TimePrecision : std::uint8_t {
                                           const FileVersion& copy,
                                           const ActivePathIndex& active_paths,
                                           const FileSnapshot& snapshot);
-/// Returns `found` with the mtime of `other`.
+/// Returns `found` with the mtime of `other`, so that the rules can be applied to a file whose own
+/// mtime is misleading.
 [[nodiscard]] FoundFile dated_as(FoundFile found, const FileVersion& other);
 
 /// A tracked file whose inode is gone or no longer has the stored text, with the facts by which its
@@ -71,14 +75,14 @@ struct LostFile {
   std::optional<int> predecessor_number = {};
 
   /// These set `predecessor_number` and `succeeded_ns`. Call them for the log's other tracked
-  /// files, oldest first. `now` is where the other file was found by its inode, or null. The lost
-  /// file's own mtime is not enough, because a writer may append to a rotated file until it reopens
-  /// its log.
+  /// files, oldest first. `now` is where this scan has found that other file by its inode, or null.
+  /// The neighbours are needed because the lost file's own mtime may have changed: a writer may
+  /// append to a rotated file until it reopens its log.
   void remember_predecessor(const TrackedFile& earlier, const FoundFile* now);
   void remember_successor(const TrackedFile& later, const FoundFile* now);
 
-  /// Returns whether it was last seen at its active path, compressed or not, or as an editor's
-  /// backup of that.
+  /// Returns whether the file was last seen under the log's own name, such as app.log, app.log.gz
+  /// or the backup app.log~, and not as a rotation.
   [[nodiscard]] bool was_at_active_path() const;
 };
 
@@ -111,9 +115,9 @@ void sort_generations(std::vector<const FoundFile*>& files, const FileSnapshot& 
 /// Returns whether `a` precedes `b` in their log: by the dates in their names, or else by mtime.
 [[nodiscard]] bool is_older_generation(const TrackedFile& a, const TrackedFile& b);
 
-/// Repairs the ids of tracked files after a remount. Without birth times a FileId has the device
-/// number, which a remount may change. Each such file gets the number under which its inode is
-/// found, if its folder is on that device now.
+/// Repairs the IDs of tracked files after a remount. Without birth times a FileId includes the
+/// device number, which a remount may change. A file gets the new number if its inode is found on
+/// the device that now has its folder.
 void update_devices(std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
 
 /// Finds where tracked files that no argument covers are now, if the job was moved or restored to
@@ -122,15 +126,15 @@ class RelocatedFiles {
  public:
   /// It borrows both arguments.
   RelocatedFiles(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
-  /// Returns the named file that now stands for the active path of `file`, which is one of `files`.
-  /// Of several candidates, it takes the one whose path ends in the most folders of the old path.
-  /// Returns null if none fits or two tie.
+  /// Returns the named file that now stands for the active path of `file`, such as /new/in/a.log
+  /// for /old/in/a.log. `file` must be one of `files`. Of several candidates, it takes the one
+  /// whose path ends in the most folders of the old path. Returns null if none fits or two tie.
   [[nodiscard]] const FoundFile* find(const TrackedFile& file) const;
 
  private:
   /// The files that share one base name.
   struct Namesakes {
-    /// The named files that no tracked file in scope claims.
+    /// The named files, except those at the active path of a tracked file that an argument covers.
     std::vector<const FoundFile*> named;
     std::string_view tracked_path;  ///< The active path of the first tracked one.
     bool several_tracked = false;   ///< Tracked ones are in more than one folder.

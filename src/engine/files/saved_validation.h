@@ -13,7 +13,7 @@
 
 namespace spool {
 
-/// Converts a number for which -1 stands for none.
+/// Returns `value`, or nullopt if it is negative, as a saved -1 for "none" is.
 [[nodiscard]] inline std::optional<std::int64_t> unless_negative(std::int64_t value) {
   return value < 0 ? std::nullopt : std::optional(value);
 }
@@ -25,23 +25,25 @@ class SavedValidation {
     /// The file was rolled back for this KeepReason. If a later run stores it anyway, the user has
     /// accepted the problem, so that reason does not keep the file.
     std::optional<std::int64_t> refused_for = {};
-    // The rest are for a stored file. Its keep reason ends once all these conditions are met.
-    /// The file has this header and no row. The header must appear in usual_headers().
+    // The rest are for a stored file. Each field that is set is a condition, and --after may remove
+    // the file once all of them are met.
+    /// The file has this header and no row. Another file must store rows under the same header.
     std::optional<std::int64_t> header = {};
     /// spool has guessed that this many lines precede the header. --skip-lines must confirm that.
     std::optional<std::int64_t> skip_lines = {};
-    /// retention.ms must cover this timestamp.
+    /// The timestamp of the file's oldest record, which retention.ms must cover.
     std::optional<std::int64_t> oldest_ms = {};
     /// The topic's log start offsets must sum to at most this, so that no record of the file is
     /// gone.
     std::optional<std::int64_t> deleted = {};
-    /// retention.bytes must be at least this.
+    /// The space that the file's records need in a partition. retention.bytes must be at least
+    /// this.
     std::optional<std::int64_t> bytes = {};
   };
 
   /// The column names of a job whose files have all had the same header. Once three runs have
   /// stored rows under that header, FileValidator expects at least one of `names` in every file's
-  /// header. A second entry in usual_headers() resets this.
+  /// header. That ends when the job stores rows under a second header.
   struct ExpectedColumns {
     std::int64_t runs = 0;
     std::int64_t skip_lines = -1;  ///< The last counted run had this --skip-lines, or -1 for none.
@@ -57,7 +59,8 @@ class SavedValidation {
   /// Returns the last 16 distinct headers under which rows were stored, oldest first.
   [[nodiscard]] const std::vector<std::uint32_t>& usual_headers() const { return headers_; }
   void add_usual_header(std::uint32_t header);
-  /// Returns the last 256 headers that the user has confirmed, as with --skip-lines.
+  /// Returns the last 256 headers that the user has confirmed to be headers and not titles or rows,
+  /// as with a --skip-lines that points to them.
   [[nodiscard]] const std::vector<std::uint32_t>& confirmed_headers() const { return confirmed_; }
   /// Adds the header to both usual_headers() and confirmed_headers().
   void confirm_header(std::uint32_t header);
@@ -65,11 +68,11 @@ class SavedValidation {
   /// Returns what set_review() saved for the same file, size and mtime, or else an empty Review.
   [[nodiscard]] Review review(const FileVersion& version) const;
   void set_review(const FileVersion& version, const Review& review);
-  /// Converts the keys of older releases, which included the device number of a file without a
-  /// birth time. Call it after the last parse_word().
+  /// Converts the reviews that older releases saved for the tracked `files`. Their keys included
+  /// the device number of a file without a birth time. Call it after the last parse_word().
   void upgrade_keys(const std::vector<TrackedFile>& files);
-  /// Forgets every review, unless its file is in `files`, still exists, and either is unfinished or
-  /// has a keep reason.
+  /// Forgets the reviews that are no longer needed. A review stays only for an existing file in
+  /// `files` that is not all stored or has a keep reason.
   void keep_only(const std::vector<TrackedFile>& files);
 
  private:

@@ -3,9 +3,11 @@
 /// its last complete record, such as a line without a newline. The tail becomes a record once the
 /// writer cannot extend it, and is held back until then.
 ///
-/// Nothing here does I/O. The caller, FileLoader, takes three steps: needs_finish_check(),
-/// decide_text_state() and plan_tail(). Between them it makes only the system calls that the
-/// previous answer requires.
+/// Nothing here does I/O. The caller, FileLoader, takes three steps, and makes only the system
+/// calls that the previous answer requires:
+/// 1. needs_finish_check(): must it find out whether the writer has finished?
+/// 2. decide_text_state(): can more text follow?
+/// 3. plan_tail(): how much of the tail is loaded now?
 
 #include <cstddef>
 #include <cstdint>
@@ -18,7 +20,9 @@ struct TextEnding {
   bool settles = false;    ///< A file can count as finished, as with --settle or --complete.
   bool whole = false;      ///< The whole file is one record (--whole).
   bool immutable = false;  ///< The file is compressed, or was finished before the read began.
-  bool resumed = false;    ///< A checkpoint already says that a record ends here.
+  /// An earlier run has ended a record here, and saved that in a checkpoint. This run must do the
+  /// same.
+  bool resumed = false;
   bool has_tail = false;
   bool deleted = false;  ///< The file is still open, but was deleted or moved out of sight.
 };
@@ -47,8 +51,9 @@ enum class TextState : std::uint8_t {
 struct TextTail {
   std::size_t bytes = 0;
   std::size_t line_bytes = 0;  ///< This many are in the complete lines of a multi-line record.
-  bool discarding = false;     ///< The framer is within a record that it discards.
-  bool idle = false;           ///< The writer has paused long enough to end a multi-line record.
+  /// The tail is part of a record that is being discarded.
+  bool discarding = false;
+  bool idle = false;  ///< The writer has paused long enough to end a multi-line record.
 };
 struct TailPlan {
   enum class Action : std::uint8_t {
@@ -60,9 +65,10 @@ struct TailPlan {
   std::size_t bytes = 0;  ///< This many bytes of the tail are loaded.
 };
 /// Returns how much of the tail to load. `state` must be kOpen, kClosed or kComplete.
-/// - With kComplete, or if the end is `resumed`, all of the tail is loaded.
+/// - With kComplete, or with `end.resumed`, all of the tail is loaded.
 /// - Otherwise, with kClosed, a checkpoint saves the tail's end, and then all of it is loaded.
-/// - With kOpen the tail is left, but the complete lines of an `idle` record are saved and loaded.
+/// - With kOpen, the tail is left for later. Only if it is `idle`, its complete lines are loaded as
+///   a record, again after a checkpoint.
 [[nodiscard]] TailPlan plan_tail(const TextEnding& end, TextState state, const TextTail& tail);
 
 }  // namespace spool

@@ -32,16 +32,19 @@ class TextParser {
     std::optional<Framer::Mark> position;
     /// parse() returned early to allow a checkpoint. Call it again with the rest of the text.
     bool has_more = false;
-    /// A broker has refused the last record. A checkpoint must follow, or the next
-    /// refusal would abort the records before it once more.
+    /// A broker has refused the last record. The caller must save a checkpoint now. Otherwise a
+    /// further refusal would abort the earlier records again.
     bool needs_checkpoint = false;
 
     // The rest is for --after, which deletes a file only if all of its text is accounted for.
     /// How many bytes up to `boundary` are in a record or a whole dead letter, or only structure
     /// the text, as delimiters do.
     std::size_t accounted = 0;
+    /// The call has parsed a table's header.
     bool has_header = false;
+    /// The call has found a record, stored or not.
     bool has_record = false;
+    /// Why the topic may lack some of this text.
     KeepReason keep_reason = KeepReason::kNone;
 
     void set_boundary(const Framer& framer) {
@@ -59,6 +62,7 @@ class TextParser {
   };
   virtual ~TextParser() = default;
 
+  /// Says that the following text is from `file`, and what to do with it.
   virtual void begin_file(const TrackedFile& file, Purpose purpose) = 0;
   /// Makes records from the front of `text` and sends them. An incomplete last record may be left
   /// for the next call, unless `eof` says that the text ends here. Returns false if the load must
@@ -77,8 +81,9 @@ class PipeRuns {
   /// Begins a run of the --pipe command, after begin_file(). `dialect` is the CSV separator and
   /// header of the command's earlier output for this file, or else for its rotated predecessor.
   virtual void begin_run(const std::string& dialect) = 0;
-  /// Ends that run, and updates `dialect`. `read` has the error if the command did not get all of
-  /// its text. Returns false if the load must stop.
+  /// Ends that run, and sets `dialect` from its output. `read` is the outcome of reading the file:
+  /// an error means that the command did not get all of the text. Returns false if the load must
+  /// stop.
   [[nodiscard]] virtual bool end_run(const Result<void>& read, std::string& dialect) = 0;
 };
 
@@ -90,7 +95,8 @@ class AtomicFileSink {
     std::int64_t records = 0;
     /// The oldest timestamp of the records that are already older than retention.ms.
     std::int64_t oldest_ms = -1;
-    /// None of the records is deleted while the topic's log start offsets sum to at most this.
+    /// A bound on the sum of the topic's log start offsets. While the sum is at most this,
+    /// retention has deleted none of the file's records.
     std::int64_t deleted = -1;
     /// An estimate of the file's bytes in its fullest partition, if the topic has retention.bytes.
     std::int64_t bytes = -1;
@@ -114,8 +120,8 @@ class AtomicFileSink {
   [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
   /// Returns the error of the user's program, if it has failed and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
-  /// Checks a stored file against the topic's present retention. The result is KeepReason::kNone
-  /// if its records are still in the topic, and within the limits.
+  /// Checks a file against the topic's present retention. `stored` is from the file's load. The
+  /// result is KeepReason::kNone if its records are still in the topic, and within the limits.
   [[nodiscard]] virtual Risk retention_risk(const LoadStats& stored) = 0;
 };
 
@@ -133,9 +139,9 @@ class ExpressionSource {
   virtual ~ExpressionSource() = default;
 
   [[nodiscard]] virtual Expressions expressions() = 0;
-  /// Returns whether each file's evidence is known to cover all records parsed so far. With
-  /// `waits`, it first waits for the program of --jq or --pipe; otherwise such a program makes the
-  /// result false.
+  /// Returns whether each file's evidence covers all records parsed so far. A --jq or --pipe
+  /// program may still be working on some. With `waits`, the call waits for that program; without
+  /// `waits`, it returns false if there is such a program.
   [[nodiscard]] virtual bool has_all_evidence(bool waits) = 0;
 };
 

@@ -23,7 +23,11 @@
 
 namespace spool {
 
-/// The resume file has the numbers of Place and Checked, so they must not change.
+/// A file is recognized by its inode and by checksums of four parts of its text: `lead` (the first
+/// line), `head` (the first 64 KiB), `stored` (all that is loaded) and `tail` (the end of
+/// `stored`).
+///
+/// The resume file saves Place and Checked as numbers, so their values must not change.
 struct TrackedFile {
   static constexpr std::size_t kLeadBytes = 256;
   static constexpr std::size_t kHeadBytes = std::size_t{64} << 10;
@@ -53,17 +57,18 @@ struct TrackedFile {
   /// Whether the file arguments of this run match the file.
   enum class Scope : std::uint8_t {
     kDormant,   ///< They do not, so it is only remembered.
-    kFollowed,  ///< They match a name that it had, or a copy of it.
+    kFollowed,  ///< They match an earlier name of the file, or a copy of the file.
     kNamed,     ///< They match its present name.
   };
 
-  std::int32_t source = 0;  ///< The number by which ResumingProducer knows the file.
+  std::int32_t source = 0;  ///< The file's ID within the job. A forgotten file's ID may be reused.
   Place place = Place::kActivePath;
   Progress progress = Progress::kUnread;
   Checked checked = Checked::kAllText;
   KeepReason keep_reason = KeepReason::kNone;  ///< Why --after must not delete the file.
   /// The file gave no data, and its records lacked a field or pattern that --where or --jq needs.
-  /// This adds KeepReason::kNoData, and is kept apart because later text can clear it.
+  /// That counts as KeepReason::kNoData. It is not part of `keep_reason`, because later text can
+  /// clear it.
   bool lacks_data = false;
   std::string name;           ///< The name as the user gave it, or as a glob matched it.
   std::string absolute_name;  ///< `name` made absolute, with links unresolved.
@@ -77,8 +82,8 @@ struct TrackedFile {
 
   /// The length and CRC of all the text that is processed. Reading resumes at `stored.bytes`.
   TextChecksum stored;
-  /// The checksum of the first line, up to kLeadBytes. It may cover more in an atomic file that is
-  /// not begun().
+  /// The checksum of the first line, up to kLeadBytes. For an atomic file whose loading has not
+  /// begun, it may cover more than a line.
   TextChecksum lead;
   /// The checksum of the first text, up to kHeadBytes. Unless the file is atomic, it is saved
   /// before any record is sent.
@@ -109,7 +114,7 @@ struct TrackedFile {
   std::shared_ptr<OpenFile> open;
   /// An earlier --encoding of the job, if the stored text matches only in that one.
   std::optional<std::string> earlier_encoding;
-  std::shared_ptr<FieldEvidence> evidence;  ///< What --where and --jq have met in its records.
+  std::shared_ptr<FieldEvidence> evidence;  ///< Which fields of --where and --jq its records had.
   bool fits_encoding = false;  ///< This run's --encoding is known to give the same stored text.
   Scope scope = Scope::kDormant;
   /// The file is atomic, and was refused while an argument matched it. Unlike kRefused, this
@@ -117,7 +122,8 @@ struct TrackedFile {
   bool refused = false;
   /// The file has had a record. Text that an earlier run stored counts, unless it is only a header.
   bool has_records = false;
-  /// It is unread because it was still being written just now. The next file of its log waits.
+  /// The file is unread because it was still being written just now. The next file of its log waits
+  /// for it, to keep the records in order.
   bool finishing = false;
   bool rewound = false;  ///< rewind() sets it, and FileLoader clears it after the next scan.
   bool synced = false;   ///< `version` was flushed to disk, or cannot be.
@@ -140,14 +146,15 @@ struct TrackedFile {
   [[nodiscard]] bool begun() const { return head.bytes > 0 || stored.bytes > 0; }
   /// Returns whether `now` may have other text than `version`. A rename or a chmod is no change.
   [[nodiscard]] bool is_changed(const FileVersion& now, const std::string& now_path) const;
-  /// Adopts the version and path that a scan has found. A changed file becomes kUnread, unless it
-  /// is abandoned. So does a refused file that was renamed.
+  /// Adopts the version and path that a scan has found. The file becomes kUnread if it has changed
+  /// and is not abandoned, or if it was refused and has been renamed.
   void observe(const FileVersion& now, const std::string& now_path);
   /// Merges `why` into `keep_reason`. The reason that is harder to clear prevails.
   void add_keep_reason(KeepReason why) { keep_reason = stricter(keep_reason, why); }
   [[nodiscard]] KeepReason overall_keep_reason() const {
     return lacks_data ? stricter(keep_reason, KeepReason::kNoData) : keep_reason;
   }
+  /// Marks an atomic file as rolled back.
   void refuse_atomic_file() {
     progress = Progress::kRefused;
     refused = scope == Scope::kNamed;

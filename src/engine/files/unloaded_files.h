@@ -18,20 +18,20 @@
 
 namespace spool {
 
-/// FileLoader calls read() at its start, and review() after each scan. It calls save() only once a
-/// checkpoint records the files that review() has dropped. The two remember_ functions work without
-/// a FileLoader.
+/// FileLoader calls read() at its start, and review() after each scan. review() drops the files
+/// that are now tracked, so FileLoader calls save() only after a checkpoint has recorded them. The
+/// two remember_ functions work without a FileLoader.
 class UnloadedFiles {
  public:
-  /// Reads the list, which is empty if its file is missing, and drops the files that `tracked`
-  /// accounts for. `tracked` comes from the resume file, whose lock the caller holds. Fails with
-  /// Errc::kConflict if the list is damaged or from a newer release.
+  /// Reads the list, which is empty if its file is missing, and drops the files that the checkpoint
+  /// already records. `tracked` has the checkpoint's files. The caller must hold the resume file's
+  /// lock. Fails with Errc::kConflict if the list is damaged or from a newer release.
   [[nodiscard]] static Result<UnloadedFiles> read(const ResumeOptions& resume,
                                                   const std::vector<TrackedFile>& tracked);
   /// Adds the non-empty files that the arguments match now and that the resume file does not
   /// account for, and saves the list. Call it after a failed attempt has closed the resume file. It
-  /// does nothing while another run has the lock. A failure to write is put in `unsaved`, and not
-  /// returned.
+  /// does nothing while another run has the lock. If the list cannot be written, the call still
+  /// succeeds, and puts the error in `unsaved`.
   [[nodiscard]] static Result<void> remember_after_failure(const FileOptions& options,
                                                            const ResumeOptions& resume,
                                                            std::optional<Error>& unsaved);
@@ -61,7 +61,7 @@ class UnloadedFiles {
   Fs* fs_;
   std::string path_;
   /// The list, by path. Most entries have only their paths, their version and, if the file was
-  /// readable, a `head` of 4 KiB. One from a restore is a full copy, with `stored`.
+  /// readable, a checksum of its first 4 KiB. An entry from a restore has all fields.
   std::multimap<std::string, TrackedFile> files_;
   bool changed_ = false;
 };

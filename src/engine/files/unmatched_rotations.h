@@ -1,6 +1,6 @@
 #pragma once
-/// Finds the rotations of a log that no argument of `spool produce` matches, because they are in
-/// another folder, as with logrotate's olddir. FileTracker asks when a log has vanished or was
+/// Finds rotations that the arguments of `spool produce` miss because they are in another folder
+/// than their log, as with logrotate's olddir. FileTracker asks when a log has vanished or was
 /// rewritten, and suggests an argument to the user. Such files are never loaded.
 
 #include <map>
@@ -17,6 +17,8 @@ namespace spool {
 /// borrows its arguments.
 class UnmatchedRotations {
  public:
+  /// `snapshot` has the files that the scan has listed, which are left out. `finder` applies
+  /// --exclude, and `inspector` reads the candidates.
   UnmatchedRotations(const FileFinder& finder, const FileSnapshot& snapshot,
                      FileInspector& inspector)
       : finder_(finder), snapshot_(snapshot), inspector_(inspector) {}
@@ -27,9 +29,10 @@ class UnmatchedRotations {
     /// was, or the tracked file was not all stored.
     bool has_new_text = false;
   };
-  /// Returns a rotation of `file` from those folders, preferably one with new text. A candidate is
-  /// named as a rotation of `file`, is not older than `file`, and is not matched by --exclude.
-  /// Returns nullopt unless at least one candidate begins with the same text as `file` did.
+  /// Returns a rotation of `file` from those folders, preferably one with new text. `file` is the
+  /// log as an earlier scan recorded it. A candidate is named as a rotation of `file`, is not older
+  /// than `file`, and is not matched by --exclude. Returns nullopt unless at least one candidate
+  /// begins with the same text as `file` did.
   [[nodiscard]] std::optional<Rotation> find(const TrackedFile& file);
 
  private:

@@ -53,25 +53,25 @@ struct JobReport {
   std::int64_t retrying_ms = 0;  ///< How long the run has been retrying without progress.
   std::optional<std::string> error = {};  ///< The cause of the failure or of the retries.
 
-  /// The run has done all the work that its group or resume file had left.
+  /// The run has worked off its backlog. It stays false for a job without a group or resume file.
   bool caught_up = false;
-  /// With -f, the path of a file that produce has refused, and that still waits for a correction.
+  /// With --follow, the path of an input file that produce cannot load until the user corrects it.
   std::optional<std::string> refused_file = {};
 
-  // The remaining fields outlast a run; see carry_over().
+  // The remaining fields are the job's history, which carry_over() copies from run to run.
 
-  /// The time of the last result, or else of the job's first report. A result is a record that was
-  /// written, or processed by a program.
+  /// The time of the last result. Here a result is a record that was written, or processed by a
+  /// program. Before the first result, this is the time of the job's first report.
   std::optional<TimestampMs> last_result = {};
-  bool has_had_result = false;
-  /// The last time that a run completed a record, or ended other than by a signal. Until then, it
-  /// is the time of the job's first report.
+  bool has_had_result = false;  ///< Any run has had a result, so `last_result` is a real one.
+  /// The last time that a run completed a record, or exited without being stopped by a signal.
+  /// Before either has happened, this is the time of the job's first report.
   std::optional<TimestampMs> last_activity = {};
   /// The time and exit status of the last failure. They are cleared once a run has succeeded,
   /// caught up or had a result.
   std::optional<TimestampMs> failed_at = {};
   std::optional<std::int64_t> failed_status = {};
-  /// The time and the count of the last report that had lost offsets.
+  /// The time of the last report that counted lost offsets, and how many it counted.
   std::optional<TimestampMs> lost_at = {};
   std::int64_t lost_offsets = 0;
 
@@ -80,8 +80,9 @@ struct JobReport {
   /// a report of spool 0.9.0 lacks get values that raise no false alarm.
   [[nodiscard]] static Result<JobReport> parse(std::string_view json);
 
-  /// Fills in the fields that outlast a run, from this run's facts and the job's `earlier` report.
-  /// Afterwards `last_result` and `last_activity` are set.
+  /// Fills in the job's history from this run and from `earlier`, the job's previous report if it
+  /// has one. Call it before storing the report. Afterwards `last_result` and `last_activity` are
+  /// set.
   void carry_over(const std::optional<JobReport>& earlier);
 
   bool operator==(const JobReport&) const = default;

@@ -3,9 +3,9 @@
 /// second, a thread samples the record counters and the job's retries and errors (its "pulse").
 /// ReportTracker decides what to report and when, and a child process (ReportProcess) stores it.
 ///
-/// The last report can delay the exit by up to 15 seconds. The limit is 4 seconds after a signal,
-/// and 3 if the cluster is unreachable. --dry-run, --peek, --backlog and --set-cursor send no
-/// report.
+/// At the exit, the command waits up to 15 seconds for the last report to be stored. It waits only
+/// 4 seconds after a signal, and 3 if the cluster is unreachable. A command with --dry-run, --peek,
+/// --backlog or --set-cursor sends no report.
 
 #include <condition_variable>
 #include <memory>
@@ -18,11 +18,14 @@
 
 namespace spool {
 
-/// If a report cannot be stored, the job goes on with a warning. There is no further warning until
-/// a report has succeeded. While the child is still storing a report, only finish() sends another.
+/// Create it when the command starts, and call finish() at the exit. If a report cannot be stored,
+/// the job goes on with a warning, which is not repeated until a report has succeeded. The thread
+/// sends no new report while the child is still storing one.
 class JobReporter {
  public:
-  /// Starts the process and the thread. It forks, so call it before any other thread is started.
+  /// Starts the child process and the thread. It forks, so call it before any other thread is
+  /// started. `name` is the value of --name. `reporter` prints the warnings. `work` has the
+  /// functions with which the child stores a report.
   JobReporter(std::string name, ReportTracker tracker,
               std::shared_ptr<const RecordCounters> counters, Reporter reporter,
               const ReportProcess::Work& work);
@@ -39,7 +42,8 @@ class JobReporter {
  private:
   /// Gives the current counts and pulse to the tracker.
   void observe();
-  /// Observes, and then either checks for the last report's answer or sends a report that is due.
+  /// Calls observe(). Then it polls for the child's answer if one is awaited, or else sends a
+  /// report if one is due.
   void tick();
   void on_answer(const Result<void>& answer);
   void stop_thread();

@@ -2,9 +2,10 @@
 /// Decides which state `groups status` shows for a job with --name or a consumer group. The caller
 /// gathers the facts and gives the time, so this code does no I/O.
 ///
-/// --expect-run limits the time since a job's last activity, and --expect-result the time since its
-/// last result. If there has been none, the time counts from the job's first report. For a running
-/// job, the time counts only up to its last report, because the job may have worked since.
+/// A job misses --expect-run if its last activity (a completed record or a finished run) is too
+/// long ago. It misses --expect-result if its last written or processed record is too long ago. If
+/// it has never had one, the time counts from its first report. For a running job, the time counts
+/// only up to its last report, because the job may have worked since.
 
 #include <array>
 #include <cstdint>
@@ -18,12 +19,14 @@ namespace spool {
 
 /// If several states apply, the first in this order is shown.
 enum class JobState : std::uint8_t {
-  /// The job has failed and not recovered, has retried for kFailingRetryMs, or has refused a file.
+  /// The job has failed and not recovered, has retried for kFailingRetryMs, or waits for the user
+  /// to correct an input file.
   kFailing,
   kLost,  ///< Offsets were deleted before the group read them, or the job has counted lost offsets.
-  /// The job has missed --expect-run, or it should be running but has sent no report for
-  /// kSilentJobMs. It should be running if it has --follow, or if its last report said so. A
-  /// running job that waits for input (--follow or stdin) cannot miss --expect-run.
+  /// One of these holds:
+  /// - The job has missed --expect-run. A running job that waits for input (with --follow or on
+  ///   stdin) is exempt.
+  /// - The job has --follow or last reported that it runs, but has been silent for kSilentJobMs.
   kLate,
   kNoResults,    ///< The job has missed --expect-result.
   kLagging,      ///< The group exceeds a limit on its lag, or that limit cannot be checked.
@@ -48,7 +51,7 @@ inline constexpr std::int64_t kLossReportedMs = 3'600'000;
 struct GroupFacts {
   std::string name;
   std::int64_t lost = 0;  ///< The number of offsets that were deleted unread.
-  /// The total lag. It may be given as 0 if it exceeds the limit only by transaction markers.
+  /// The total lag. The caller may give 0 if only transaction markers put the lag over its limit.
   std::int64_t lag = 0;
   /// The age of the oldest unread record, or 0 if StatusLimits::lag_ms is unset.
   std::int64_t lag_ms = 0;
@@ -63,9 +66,9 @@ struct UnreadDeadLetters {
 
 /// The options of `groups status` that set a limit. A value that equals its limit is healthy.
 struct StatusLimits {
-  std::optional<std::int64_t> lag = {};
-  std::optional<std::int64_t> lag_ms = {};
-  std::optional<std::int64_t> dead_letters = {};
+  std::optional<std::int64_t> lag = {};           ///< The limit on GroupFacts::lag.
+  std::optional<std::int64_t> lag_ms = {};        ///< The limit on the oldest unread record's age.
+  std::optional<std::int64_t> dead_letters = {};  ///< The limit on unread dead letters.
 };
 
 struct JobVerdict {
@@ -81,8 +84,8 @@ struct JobVerdict {
                                    const UnreadDeadLetters* dead_letters,
                                    const StatusLimits& limits, TimestampMs now);
 
-/// Returns the text with which `groups status` and `groups describe` report deleted, unread
-/// offsets.
+/// Returns the message that `offsets` offsets were deleted before the group read them. `groups
+/// status` and `groups describe` both print it.
 [[nodiscard]] std::string describe_unread_loss(std::string_view group, std::int64_t offsets);
 
 }  // namespace spool

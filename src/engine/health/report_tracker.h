@@ -2,8 +2,12 @@
 /// Builds the reports of one run of a command with --name, and decides when one is due. JobReporter
 /// gives it the counts and the time, so it does no I/O.
 ///
-/// A report is due every minute. It is due at once when the job first catches up under --follow,
-/// retries for too long, refuses a file or loses offsets, and when the retries or the refusal end.
+/// A report is due every minute, and at once when:
+/// - a job with --follow has worked off its backlog for the first time;
+/// - the job has retried for a minute without progress, or such retries end;
+/// - produce begins or ceases to wait for the user to correct an input file;
+/// - the run first counts lost offsets.
+///
 /// None is due at the start, because a job that keeps crashing would then seem to be running.
 
 #include <cstdint>
@@ -15,29 +19,33 @@
 
 namespace spool {
 
-/// Its reports know only this run; JobReport::carry_over() adds the job's history when they are
-/// stored. The class is not thread-safe.
+/// Call observe() and take_due() periodically, and final_report() at the exit. The reports describe
+/// only this run; the job's history is added when they are stored. The class is not thread-safe.
 class ReportTracker {
  public:
-  /// `report` has the fields that follow from the command line. `has_resume_file` says that the job
-  /// keeps its position even without a group. Each `now_ms` is a time of the steady clock.
+  /// `report` is the initial report, with the fields that come from the command line.
+  /// `has_resume_file` is true with --resume. Each `now_ms` is a time of the steady clock.
   ReportTracker(JobReport report, bool has_resume_file, std::int64_t now_ms);
 
+  /// Sets the job's sources and targets for later reports.
   void describe(JobDescription job) { report_.job = std::move(job); }
-  /// Returns whether records were written, processed by a program or dead-lettered since the last
-  /// observe(). Records that were skipped, or filtered before the program, are not progress.
+  /// Returns whether `totals` has more written, program-processed or dead-lettered records than at
+  /// the last observe(). Progress shows that retries have succeeded. Records that were skipped, or
+  /// filtered before the program, are not progress.
   [[nodiscard]] bool has_progress(const RecordCounters::Totals& totals) const;
   /// Updates the report from the counts and from `pulse`, which has the job's retries and errors.
-  /// Call it often, because JobReport::last_result becomes the `now` of the first call that sees a
-  /// new result. Results do not count while the job is restarting, since they may be rolled back.
+  /// `now` is the wall-clock time. Call it often, because a new result gets the time of the call
+  /// that first sees it. Results do not count while a failed attempt is being restarted, since they
+  /// may be rolled back.
   void observe(const RecordCounters::Totals& totals, const job_pulse::Reading& pulse,
                TimestampMs now);
 
-  /// Returns the report of a running job if one is due. It then counts as sent.
+  /// Returns the report if one is due, and counts it as sent. Otherwise returns nullopt.
   [[nodiscard]] std::optional<JobReport> take_due(std::int64_t now_ms);
-  /// Returns the report for the exit; call observe() first. The run has succeeded if the status is
-  /// 0, or if --timeout has ended an idle job with -f. It is stopped if the status is above
-  /// status::kSignal, which stands for a signal. Otherwise it has failed.
+  /// Returns the report for the exit; call observe() first. Its JobReport::run is:
+  /// - kSucceeded if `exit_status` is 0, or if --timeout has ended an idle job with --follow;
+  /// - kStopped if `exit_status` is above 128, which stands for a signal;
+  /// - kFailed otherwise.
   [[nodiscard]] JobReport final_report(int exit_status) const;
 
  private:

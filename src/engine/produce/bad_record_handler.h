@@ -18,9 +18,10 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread, and borrows its arguments. Call begin_file() for each input,
-/// reject() or refuse() for a bad record, and end_record() after every record. "The record" below
-/// is the one that the framer has parsed last.
+/// Call begin_file() for each input, reject() or refuse() for a bad record, and end_record() after
+/// every record. The handler serves one attempt, on one thread, and borrows its arguments.
+///
+/// The Framer splits the input into records. "The record" below is the one that it has parsed last.
 class BadRecordHandler {
  public:
   /// Sets Framer::on_skip, to receive the records that the framer itself finds malformed.
@@ -29,38 +30,42 @@ class BadRecordHandler {
 
   /// If set, this is called for each record that is skipped or becomes a dead letter.
   std::function<void()> on_bad;
-  /// This is why --after must keep the file that is being parsed. RecordLoader reads and clears it.
+  /// Why --after must not remove the file that is being parsed. RecordLoader reads and clears it.
   KeepReason keep_reason = KeepReason::kNone;
-  /// Adds a reason. Of two reasons, the one that is harder to clear remains.
+  /// Sets `keep_reason` to `why`, unless it already has a reason that is harder to get rid of.
   void add_keep_reason(KeepReason why) {
     if (why != KeepReason::kNone) keep_reason = stricter(keep_reason, why);
   }
 
-  /// Forgets the refusals of records before the checkpoint, and calls count_stored(). Call it only
-  /// with --resume, after LoadTarget::begin_numbering().
+  /// Resets the counters to what is stored, and forgets the refusals that the checkpoint has
+  /// passed. Call it only with --resume, after LoadTarget::begin_numbering().
   void begin_attempt();
   /// Begins a file. With `is_ignored` (--skip-existing), its bad records are dropped uncounted.
   void begin_file(bool is_ignored);
 
-  /// Handles a malformed record. Fails if the options say that it stops the load.
+  /// Skips a malformed record, or begins its dead letter. Fails if the record must stop the load.
   [[nodiscard]] Result<void> reject(const Error& why) {
     return framer_.bad(why.code, why.context, why.hints);
   }
-  /// Handles a record that the topic refuses, and fails as reject() does. It requires --resume. For
-  /// a rerun to choose the same partitions, the partitioner must be asked once for each record
-  /// number. So this function asks it, unless the caller already has (`chose_partition`).
+  /// Works as reject() for a record that the topic refuses. It requires --resume.
+  ///
+  /// Pass true for `chose_partition` if the partitioner was already asked for this record.
+  /// Otherwise refuse() asks it, because a rerun chooses the same partitions only if the
+  /// partitioner is asked once for each record number.
   [[nodiscard]] Result<void> refuse(const ProducerRecord& record, const Error& why,
                                     bool chose_partition);
   /// Returns whether a broker refused any record in an earlier attempt.
   [[nodiscard]] bool expects_refusals() const { return !restarts_.refusals.empty(); }
   /// Returns the error with which a broker refused this record in an earlier attempt, or null.
   [[nodiscard]] const Error* broker_refusal() const;
-  /// Returns whether the resume file shows that the topic has refused a similar record:
-  /// - A refusal for size matches all records of that size or more, rounded down to a power of two.
+  /// Returns whether the resume file shows that the topic has refused a similar record. A rerun
+  /// asks this about a record that the interrupted run left out, to decide whether to do the same.
+  /// - A refusal for size is rounded down to a power of two: 1500 bytes match 1024 or more.
   /// - Any other refusal of a record without a key matches all records without a key.
   /// - Any other refusal of a record with a key matches all records.
   [[nodiscard]] bool is_of_refused_kind(const ProducerRecord& record) const;
-  /// Ends a record. Returns true if it was refused and a checkpoint must be saved before the next.
+  /// Ends a record. Returns true if the caller must save a checkpoint before the next record, so
+  /// that the refusal of this one is remembered.
   bool end_record() {
     at_refusal_ = false;
     return std::exchange(saves_refusal_, false);
@@ -90,14 +95,15 @@ class BadRecordHandler {
   /// false, and counts nothing, if an earlier attempt has counted the record.
   [[nodiscard]] bool count_dead_letter();
 
-  /// Sets the record counters to what the target has stored. Dead letters after the last checkpoint
-  /// stay counted only with `goes_on`, which says that the command will send them again.
+  /// Sets the record counters to what the target has stored. Pass true for `goes_on` if the command
+  /// continues. Dead letters after the last checkpoint then stay counted, as they will be resent.
   void count_stored(bool goes_on);
   /// Returns how many counted dead letters no checkpoint covers yet; 0 without --resume.
   std::int64_t unsaved_dead_letters() {
     return target_.numbers ? counted_.unsaved_dead_letters(saved()) : 0;
   }
   /// Forgets the unsaved dead letters and the refusals of an atomic file that was rolled back.
+  /// `source` is the file's index in the checkpoint.
   void forget_atomic_load(std::int32_t source);
 
  private:

@@ -1,7 +1,11 @@
 #pragma once
-/// Remembers the bad records that `spool produce --resume` has counted and reported. A new attempt
-/// rereads the input after the last checkpoint, and BadRecordHandler asks here so that no record
-/// counts twice. A source is an input file or the command of --cursor-from.
+/// Keeps `spool produce --resume` from counting and reporting a bad record twice. A new attempt
+/// rereads the input after the last checkpoint, so BadRecordHandler asks here whether each bad
+/// record is new.
+///
+/// A `source` is the checkpoint's index of an input file, or of the command of --cursor-from.
+/// --resume numbers each source's records in order. A record that the topic refuses is known by
+/// that Number. A malformed record may have no number, and is known by its Position.
 
 #include <deque>
 #include <map>
@@ -24,10 +28,11 @@ class CountedBadRecords {
   /// Remembers a malformed record. Returns false if it is already counted, which means that an
   /// earlier attempt has counted a malformed record at this `position` or a later one in `source`.
   [[nodiscard]] bool add_malformed(std::int32_t source, Position position);
-  /// Remembers a record that the topic has refused. Returns false if it is already known.
+  /// Remembers a record that the topic has refused. Returns false if it is already counted. Forgets
+  /// the source's refused records before the `saved` checkpoint, which are not read again.
   [[nodiscard]] bool add_refused(Number record, const InputProgress& saved);
   /// Counts an attempt to send a dead letter for a record that a broker has refused. Returns the
-  /// number of such attempts, including this one.
+  /// number of such attempts, including this one, so that the caller can give up after too many.
   [[nodiscard]] int count_attempt(Number record) { return ++dead_letter_attempts_[record]; }
 
   /// Remembers that a dead letter was counted for the record. Call it in the order of sending.
@@ -38,7 +43,8 @@ class CountedBadRecords {
   /// Forgets the bad records of a source that was rolled back. Returns the number of dead letters
   /// among them.
   [[nodiscard]] std::int64_t forget_source(std::int32_t source);
-  /// Forgets the malformed records, for an input whose line numbers start again.
+  /// Forgets the malformed records. Call it between runs of the --cursor-from command, because each
+  /// run's line numbers start again.
   void forget_positions();
 
  private:

@@ -1,15 +1,16 @@
 #pragma once
-/// Loads the output of the user's command for `spool produce --cursor-from`. CursorCommand runs the
-/// command, perhaps repeatedly. This RecordLoader parses the output of each run, and drops the
-/// records that an earlier run has stored.
+/// Loads the output of the user's command for `spool produce --cursor-from`. Such a command polls
+/// something like an API for the records since a cursor, such as the last timestamp seen.
+/// CursorCommand runs the command, perhaps repeatedly. The outputs may overlap, so this class
+/// parses each output and drops the records that an earlier run has stored.
 
 #include "engine/produce/input_decoder.h"
 #include "engine/produce/record_loader.h"
 
 namespace spool {
 
-/// Serves one attempt, on one thread. It borrows `command` and `counted`, which outlast the
-/// attempt.
+/// Serves one attempt, on one thread. It borrows `command`, and also `counted`, which remembers the
+/// bad records that are already reported. Both outlast the attempt.
 class CursorLoader final : public RecordLoader {
  public:
   CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& counted)
@@ -23,11 +24,14 @@ class CursorLoader final : public RecordLoader {
   [[nodiscard]] Result<void> run();
 
  private:
+  /// Returns true if the record is to be stored, and false if it is a repeat or is bad.
   Result<bool> is_new(const ParsedRecord& parsed) override;
+  /// Returns false if the malformed `text` is a repeat, and so needs no dead letter.
   Result<bool> is_new_text(std::string_view text) override;
+  /// Tells the current run that a record has passed the filters.
   void on_selected() override { command_.current().on_selected(); }
-  /// Parses and removes the complete records in `text`. The bytes from `old` on are new, and are
-  /// first converted to UTF-8.
+  /// Parses and removes the complete records in `text`. The bytes from index `old` on are new, and
+  /// are first converted to UTF-8. `eof` says that the run's output ends here.
   [[nodiscard]] Result<void> parse_output(Buffer& text, std::size_t old, bool eof);
 
   CursorCommand& command_;

@@ -1,6 +1,7 @@
 #pragma once
-/// Converts the input of `spool produce` to UTF-8, for OnePassInput and CursorLoader. It warns once
-/// for each input whose encoding seems wrong. (FileText does this for --resume and -f.)
+/// Converts the input of `spool produce` to UTF-8, and warns once for each input whose encoding
+/// seems wrong. It serves inputs that are read only once: standard input, a command's output, and
+/// files without --resume or --follow.
 
 #include <string>
 
@@ -8,8 +9,8 @@
 
 namespace spool {
 
-/// For each input, call begin() and then convert() after each read. It borrows `framer` and
-/// `options`, and is not thread-safe.
+/// For each input, call begin(), and then convert() after each read. Call end() when reading stops.
+/// The decoder borrows `framer` and `options`, and is not thread-safe.
 class InputDecoder {
  public:
   InputDecoder(const Framer& framer, const ProduceOptions& options, Reporter reporter)
@@ -17,17 +18,20 @@ class InputDecoder {
 
   /// Begins an input. `name` is empty for standard input and for a command's output.
   void begin(const std::string& name);
-  /// Converts the bytes of `text` from `from` on, in place. Warns if the encoding seems wrong,
-  /// unless holds_warning() is true and more input may follow.
+  /// Converts the bytes of `text` from index `from` on, in place. `eof` says that the input ends
+  /// here. Warns if the encoding seems wrong, unless the warning is held back.
   void convert(Buffer& text, std::size_t from, bool eof);
-  /// Returns whether a warning is held back. The input is being converted from another encoding,
-  /// but so far it looks like UTF-8. The warning waits because later input may disprove that.
+  /// Returns whether a warning is held back. That happens if the input is converted from another
+  /// encoding, such as Latin-1, but so far looks like UTF-8. Later bytes may show that it is not
+  /// UTF-8, so convert() gives this warning only at `eof`.
   [[nodiscard]] bool holds_warning() const { return decoder_.looks_like_utf8() && !has_warned_; }
-  /// Warns now if the encoding seems wrong, but at most once for each input.
+  /// Warns now if the encoding seems wrong, but at most once for each input. Call it when a live
+  /// input pauses while holds_warning() is true, since `eof` may never come.
   void warn();
-  /// Gives a held warning if the command stops before the end of the input. A regular file is first
-  /// read again as a whole, to see whether it really is valid UTF-8.
+  /// Gives a warning that is still held back because reading stopped before `eof`. A regular file
+  /// is first read again from its start, to see whether it really is valid UTF-8.
   void end();
+  /// Returns the underlying converter of the present input.
   [[nodiscard]] TextDecoder& text() { return decoder_; }
 
  private:

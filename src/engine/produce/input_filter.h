@@ -1,7 +1,8 @@
 #pragma once
-/// Applies --where and --grep in `spool produce`. RecordLoader uses it for the input, and
-/// ResultHooks for the output of --pipe. Besides filtering, it looks for signs of a mistyped
-/// expression, so that --after does not delete a file whose records were dropped by mistake.
+/// Applies --where and --grep in `spool produce`, to the input or to the output of --pipe.
+///
+/// It also looks for signs of a mistyped expression. --after removes an input file once it is
+/// loaded, and must not do so if a typing error has filtered out the file's records.
 
 #include <vector>
 
@@ -14,21 +15,28 @@ namespace spool {
 /// Wraps a RecordFilter. It is not thread-safe.
 class InputFilter {
  public:
-  /// Borrows `filter`. `reads_table` says that each value is a CSV row, and so has all the columns.
-  /// `has_jq` says that --jq follows the filter. A record that passes is then no proof yet that its
-  /// file has given data (FieldEvidence::gave_data).
+  /// Borrows `filter`. The two flags affect only the search for typing errors:
+  /// - `reads_table`: the values are CSV rows. Every row has every column, so a missing field
+  ///   suggests a typing error.
+  /// - `has_jq`: the records that pass go on to --jq, which may still drop them. So test() does not
+  ///   take a passing record as proof that its file has yielded data.
   InputFilter(const RecordFilter& filter, bool reads_table, bool has_jq)
       : filter_(filter), reads_table_(reads_table), has_jq_(has_jq) {}
 
   enum class Verdict : std::uint8_t {
     kWanted,
     kFiltered,
-    /// The record is dropped, but --where compared text with a number or tested a missing column.
+    /// The record is dropped, and --where has done one of these suspicious things:
+    /// - It compared text with a number.
+    /// - It called capture() or match() on text that did not match.
+    /// - It read a missing field. This counts only with `reads_table`.
     kFilteredByLikelyTypo,
   };
-  /// Tests a record for the target `topic`. `evidence`, which may be null, collects the fields that
-  /// the filter has found or missed in the record's file. An error, as for a value that is not
-  /// JSON, means that the record is bad. A blank value is only filtered out.
+  /// Tests a record that is bound for `topic`. An error means that the record is bad, as when
+  /// --where meets a value that is not JSON. A blank value is filtered out instead.
+  ///
+  /// `evidence` belongs to the record's file, and may be null. test() notes there which fields the
+  /// filter has found or missed, and whether the file has yielded data.
   [[nodiscard]] Result<Verdict> test(const ProducerRecord& record, std::string_view topic,
                                      FieldEvidence* evidence);
 

@@ -13,7 +13,9 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread, and borrows its arguments.
+/// The reader calls wait() before a read, on_input() and on_read() after it, and on_record() for
+/// each record that it sends. The waiter serves one attempt, on one thread, and borrows its
+/// arguments.
 class InputWaiter {
  public:
   InputWaiter(Input& input, Downstream& downstream, const ProduceOptions& options,
@@ -25,9 +27,11 @@ class InputWaiter {
         observer_(observer) {}
 
   /// Waits until the input is readable, or until `until_ms` on the steady clock (0 for no limit).
-  /// For the files of --resume or -f (--follow), it watches `watch_fd` in place of the input. It
-  /// flushes the Downstream when --linger has passed, or at once without --linger. Returns false if
-  /// reading must stop.
+  /// Returns false if reading must stop. Meanwhile, it flushes the Downstream when --linger has
+  /// passed, or at once without --linger.
+  ///
+  /// With --resume or --follow on files, it waits for `watch_fd` in place of the input. That
+  /// descriptor signals changes of the files, and is -1 if there is none.
   [[nodiscard]] bool wait(std::int64_t until_ms = 0, int watch_fd = -1);
   /// Waits until --rate allows the next record, given the number of `records` before it. A signal
   /// or a failure of stdout ends the wait early. Returns false only if the Downstream has failed.
@@ -42,16 +46,17 @@ class InputWaiter {
   void on_input() {
     if (timeout_ms_) last_input_ms_ = steady_ms();
   }
-  /// Decides from the `fresh` bytes of a read whether the next wait() begins with a pause of 1 ms,
-  /// in which input gathers without waking spool. It pauses after a read of under 32 KiB from a
-  /// busy, uncompressed pipe. There is no pause:
+  /// Saves wake-ups when a pipe's writer sends many small pieces. `fresh` is the text just read.
+  /// If it is under 32 KiB and from a busy, uncompressed pipe, the next wait() begins with a pause
+  /// of 1 ms, in which more input gathers. There is no pause:
   /// - if `fresh` has at most one record;
   /// - with --report or -T (--tee), because the writer may be waiting for spool's output;
   /// - with --rate, which has its own pauses;
   /// - with a program, which after a signal would not take the records that have gathered.
   void on_read(std::string_view fresh);
-  /// Returns whether a signal is the only reason to stop, and such a pause has followed the last
-  /// read. The pipe may then hold input that was written before the signal.
+  /// Returns true if a signal is the only reason to stop, and wait() has paused since the last
+  /// read. The caller should then read the pipe once more, to store what was written before the
+  /// signal.
   [[nodiscard]] bool signalled_after_pause();
   /// Starts --linger, unless an earlier record is still waiting for its flush.
   void on_record() {

@@ -17,9 +17,12 @@
 
 namespace spool {
 
-/// Call open_input(), open_target() and read() in that order, and stop at the first error. Last,
-/// call prepare_restart() if another attempt follows, and otherwise report_mistakes(). It is for
-/// one thread.
+/// One thread uses an attempt as follows:
+/// 1. Call open_input(), open_target() and read(), and stop at the first error.
+/// 2. After read(), call start_over(). If it returns false, finish or commit the Downstream.
+/// 3. Pass an error of the target or of the load to absorb(), and report it if that returns false.
+/// 4. If Restarts::wanted() is true, call prepare_restart(), and make a new LoadAttempt with the
+///    same RestartState. Otherwise call report_mistakes().
 class LoadAttempt {
  public:
   /// Holds what outlasts the attempts of a command.
@@ -37,31 +40,32 @@ class LoadAttempt {
     Producer& producer;
     ProgramDriver* program = nullptr;  ///< It is null without --exec, --pipe or --jq.
   };
-  /// Borrows all that it gets by reference.
+  /// Borrows all that it gets by reference. `framer` splits the input into records, and `serdes`
+  /// encodes keys and values by their schemas.
   LoadAttempt(const Destination& to, Framer framer, schema::Serdes serdes,
               RestartState& restart_state, const ProduceOptions& options,
               const EngineContext& engine, LoadObserver& observer);
 
   /// Opens the input. This comes first so that no topic is created if the input cannot be read.
   [[nodiscard]] Result<void> open_input();
-  /// Opens or creates the topics, and starts the program. With --resume, it also restores the
-  /// counts.
+  /// Opens or creates the topics, and starts the program. With --resume, it also sets the record
+  /// counters to what earlier attempts have stored.
   [[nodiscard]] Result<void> open_target();
   /// Reads and sends records until the input ends, -c (--count) is reached, a signal comes,
-  /// --timeout passes or the Downstream fails. The Downstream keeps its own error. Fails if the
-  /// input cannot be read, or if a bad record stops the load. `settings` are the options that
-  /// FileLoader compares with those of the previous run.
+  /// --timeout passes or the Downstream fails. Fails if the input cannot be read, or if a bad
+  /// record stops the load. For the Downstream's error, ask the Downstream. `settings` sums up this
+  /// run's options, so that FileLoader can notice changes since the previous run.
   [[nodiscard]] Result<void> read(const OptionSignature& settings);
-  /// Checks, after read(), whether an atomic file was abandoned because it failed or changed. If
-  /// so, closes the producer, asks for another attempt and returns true.
+  /// Returns true if read() has abandoned an atomic file that failed or changed. It has then closed
+  /// the producer and asked for another attempt, so the caller must not commit.
   [[nodiscard]] bool start_over();
   /// Returns true, and asks for another attempt, if another attempt will deal with the error, as
   /// after an outage. The caller must then not report the error.
   [[nodiscard]] bool absorb(const Error& error);
-  /// Sets the record counters to what the target has stored. Dead letters after the last checkpoint
-  /// stay counted only with `goes_on`, which says that another attempt will send them again.
+  /// Sets the record counters to what the target has stored. Pass true for `goes_on` if another
+  /// attempt follows. Dead letters after the last checkpoint then stay counted, as they are resent.
   void count_stored(bool goes_on) { bad_records_.count_stored(goes_on); }
-  /// Saves the handles of the open files in the RestartState.
+  /// Saves the handles of the open files in the RestartState, for the next attempt.
   void prepare_restart();
   /// Reports likely mistakes in --where, --grep, --jq and the timestamp options.
   void report_mistakes() const;
@@ -69,7 +73,8 @@ class LoadAttempt {
   [[nodiscard]] const Input& input() const { return input_; }
   [[nodiscard]] const Framer& framer() const { return framer_; }
   [[nodiscard]] const InputWaiter& waiter() const { return waiter_; }
-  /// Returns the OnePassInput, which exists even if another reader was used.
+  /// Returns the reader for input without --resume or -f, for the command's closing messages. It
+  /// exists even if another reader was used.
   [[nodiscard]] OnePassInput& one_pass_input() { return *one_pass_input_; }
   /// Returns the number of valid records in this attempt, without dead letters or filtered records.
   [[nodiscard]] std::int64_t accepted() const { return sink_->accepted(); }

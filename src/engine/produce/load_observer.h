@@ -1,6 +1,6 @@
 #pragma once
-/// The calls from a LoadAttempt back to `spool produce` in cmd, for the hints and the progress
-/// display, which need the command line. The base class does nothing.
+/// Lets a LoadAttempt call back into `spool produce` in cmd. Hints and the progress display need
+/// the command line, which the engine does not have. The base class does nothing.
 
 #include <string>
 #include <string_view>
@@ -21,7 +21,8 @@ class LoadObserver {
   virtual void on_topic(const TopicInfo& /*topic*/) {}
   /// Reports each column name in a CSV header.
   virtual void on_column(const std::string& /*name*/) {}
-  /// Receives the first bytes of an input, to give hints about mistakes such as binary data.
+  /// Receives in `start` the first bytes of the input `path`, to give hints about mistakes such as
+  /// binary data.
   virtual void inspect(const std::string& /*path*/, std::string_view /*start*/) {}
   /// Returns the end of a hint, "run: COMMAND". COMMAND is the user's command line, with the
   /// options in `changes` set or removed, and with `file` as its only input.
@@ -29,7 +30,8 @@ class LoadObserver {
                                                const TextSink::OptionChanges& /*changes*/) {
     return {};
   }
-  /// Returns the errno with which --report has failed to write, or 0.
+  /// Returns the errno with which --report has failed to write to stdout, or 0. A failure stops the
+  /// reading.
   [[nodiscard]] virtual int report_problem() const { return 0; }
   [[nodiscard]] virtual ProgressMeter& progress() { return no_progress_; }
 

@@ -1,9 +1,10 @@
 #pragma once
 /// Receives the records of `spool produce` from RecordLoader, once they are parsed and filtered,
-/// and sends them to the Downstream. For DirectLoadSink that is the producer, and for
-/// ProgramLoadSink the user's program. With --resume, each record or dead letter that is sent takes
-/// the next record number of its file. A rerun uses these numbers to recognize what is already
-/// stored.
+/// and sends them downstream: DirectLoadSink to the producer, and ProgramLoadSink to the user's
+/// program.
+///
+/// With --resume, each file's records and dead letters are numbered in the order of sending. A
+/// rerun uses these record numbers to recognize what is already stored.
 
 #include <optional>
 #include <string_view>
@@ -17,7 +18,7 @@ namespace spool {
 class FileLoader;
 
 /// Call start() once and begin_file() for each input. Then call admit() and send() for each record,
-/// or send_lines() for a block. A function that sends returns false or nullopt if the Downstream
+/// or send_lines() for a block. A function that sends returns false or nullopt if the downstream
 /// accepts no more input, as after a failure. `now` is the time at which the text was read. A sink
 /// is for one thread.
 class LoadSink {
@@ -25,17 +26,21 @@ class LoadSink {
   virtual ~LoadSink() = default;
 
   /// Starts the program, if any, and the record numbers of --resume. Call it after
-  /// LoadTarget::open(). `files` is null unless a FileLoader reads the input.
+  /// LoadTarget::open(). `files` is the reader of the files of --resume or --follow, or else null.
   [[nodiscard]] virtual Result<void> start(FileLoader* files) = 0;
+  /// Says that the next records come from `file`. `purpose` says why the file is read, such as to
+  /// load it or to skip it.
   virtual void begin_file(const InputFile& file, TextSink::Purpose purpose) = 0;
 
-  /// Checks and completes `record`, which was parsed from `text`. Returns false if the record is
-  /// bad and has gone to the BadRecordHandler. An error stops the load.
+  /// Checks `record` and prepares it for send(). `text` is the record's raw input, and `parsed` is
+  /// what the parser found in it. Returns false if the record is bad and has gone to the
+  /// BadRecordHandler. An error stops the load.
   [[nodiscard]] virtual Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                                            std::string_view text) = 0;
   /// Sends the record for which admit() has just returned true.
   [[nodiscard]] virtual bool send(const ParsedRecord& parsed, ProducerRecord& record,
                                   TimestampMs now) = 0;
+  /// Sends a bad record to the topic of --dead-letter.
   [[nodiscard]] virtual Result<bool> send_dead_letter(
       const BadRecordHandler::DeadLetter& dead_letter) = 0;
 
@@ -54,23 +59,24 @@ class LoadSink {
   virtual void count(std::int64_t records) { accepted_ += records; }
 
   // These three serve atomic files (--resume --transaction), which are stored whole or not at all.
-  /// Keeps a program's results in memory, so that roll_back() can drop them.
+  /// Keeps a program's results in memory from now on, so that roll_back() can drop them.
   virtual void begin_deferring() {}
   /// Waits until the program's results for all records have reached the producer.
   [[nodiscard]] virtual Result<void> drain() { return {}; }
-  /// Takes back the last `records` records. `log` is the active path of their file. Returns false
-  /// if the target already has some of them.
+  /// Takes back the last `records` records, which are those of the atomic file. `log` is the file's
+  /// active path. Returns false if that is too late, because the target has some of them.
   [[nodiscard]] virtual bool roll_back(std::int64_t records, const std::string& log) = 0;
 
-  /// Returns the error of the user's program. Returns nullopt if the program has not failed, if the
-  /// target has failed too, or if a signal is pending.
+  // These three serve a failure of the user's program.
+  /// Returns the program's error. Returns nullopt if the program has not failed, if the target has
+  /// failed too, or if a signal is pending.
   [[nodiscard]] virtual std::optional<Error> program_failure() { return std::nullopt; }
   /// Returns whether the program has failed on one log (a file with its rotations), and another
   /// attempt must load the other logs.
   [[nodiscard]] virtual bool holds_back_log() const { return false; }
-  /// Returns whether the program's failure has left the checkpoint short of the failed record. If
-  /// so, the caller must run one last attempt, which advances the checkpoint and then reports
-  /// `error`.
+  /// Returns true if the caller must run one last attempt before `error` is reported. The
+  /// checkpoint may lag the record on which the program has failed, and that attempt advances it to
+  /// there.
   [[nodiscard]] virtual bool must_catch_up(const Error& /*error*/) { return false; }
 
  private:

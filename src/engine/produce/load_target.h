@@ -27,13 +27,15 @@ class LoadTarget {
   /// Opens a topic and makes it topic(). If the command line names no topic, call this for each
   /// record, with the topic that the record names.
   [[nodiscard]] Result<void> select_topic(std::string_view name);
-  /// Sets `numbers` and `retention`. It does nothing without --resume. With a program, call it only
-  /// after the results that an earlier run has sealed are stored. `processed` then tells the last
-  /// record of each source whose results are stored. Without a program, `processed` is empty.
+  /// Sets `numbers` and `retention`. It does nothing without --resume.
+  /// - Without a program, pass an empty `processed`.
+  /// - With a program, `processed` is a callback that gives the last record of a source whose
+  ///   results are stored. So first start the program, which stores an earlier run's sealed
+  ///   results.
   void begin_numbering(RecordNumbers::Processed processed);
-  /// Sets the callbacks by which a CSV reader reports its columns and gives advice. `encoded` says
-  /// that the rows go to the topic and not to a program, so cells get the types of the topic's
-  /// schema.
+  /// Sets the callbacks in `csv` by which a CSV reader reports its columns and gives advice. Pass
+  /// true for `encoded` if the rows go straight to the topic, and not to a program. The cells then
+  /// get the types of the topic's schema.
   void attach(CsvOptions& csv, bool encoded);
 
   [[nodiscard]] Producer& producer() const { return producer_; }
@@ -45,6 +47,7 @@ class LoadTarget {
   // begin_numbering() sets these two with --resume.
   /// Numbers each file's records, so that a rerun recognizes those that are already stored.
   std::optional<RecordNumbers> numbers;
+  /// Notices records that retention may delete at once, so that --after keeps their file.
   std::optional<RetentionValidator> retention;
 
  private:

@@ -36,15 +36,17 @@ class OnePassInput {
   /// Returns how many bytes were read and not parsed. After count_rest(), they are an unfinished
   /// record, unless -c was reached.
   [[nodiscard]] std::size_t unparsed_bytes() const { return buffer_.size(); }
-  /// Returns whether the input was regular files, so that the unread text is not lost.
+  /// Returns whether this object has read regular files. Unlike text from a pipe, their unsent text
+  /// is not lost, because the user can load it again.
   [[nodiscard]] bool reads_files() const { return !options_.tracks_files() && total_bytes_ > 0; }
   /// Returns the size of the text that -T failed to write, or 0.
   [[nodiscard]] std::size_t uncopied_bytes() const { return tee_lost_; }
 
-  /// Returns whether --pipe waits for the end of a standard input that may never end, such as a
-  /// pipe. It is false with --transaction, and with -f, which divides the input into several runs.
+  /// Returns whether --pipe waits for the end of a standard input that may never end, as in
+  /// `tail -f log | spool produce --pipe ...`. The user is then told why nothing is stored. Returns
+  /// false with --transaction, and with -f, which runs the command anew after a pause in the input.
   [[nodiscard]] bool pipes_open_input() const;
-  /// Returns the hint that suggests -f for such an input.
+  /// Returns the hint that suggests -f when pipes_open_input() is true.
   [[nodiscard]] std::string following_hint() const;
 
  private:

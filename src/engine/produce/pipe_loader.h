@@ -1,8 +1,10 @@
 #pragma once
-/// Gives the input of `spool produce --pipe` to the user's command byte for byte. Options that
-/// divide text into records, such as --input, apply to the command's output. A run is one execution
-/// of the command. Input lines, and the multi-line records of --record-start, matter here only as
-/// the places where a run may end.
+/// Gives the input of `spool produce --pipe` to the user's command byte for byte. A run is one
+/// execution of that command.
+///
+/// The input is not parsed: options such as --input apply to the command's output. The loader only
+/// looks for the points at which a run may end. These are the ends of lines, or with --record-start
+/// the ends of multi-line records.
 
 #include <optional>
 
@@ -12,13 +14,17 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread. The text between begin_run() and end_run() goes to one run,
-/// or with --batch to several.
+/// For each input, call begin_input(), begin_run(), the inherited parse functions and end_run().
+/// The text goes to one run, or with --batch to several. The loader serves one attempt, on one
+/// thread.
 class PipeLoader final : public RecordLoader {
  public:
-  /// `command` must be the same object as Parts::sink.
+  /// `command` is the sink that feeds the user's command. It must be the same object as
+  /// Parts::sink.
   PipeLoader(const Parts& parts, ProgramLoadSink& command);
 
+  /// Begins an input, which messages call `path`. `purpose` says why it is read, such as to load it
+  /// or to skip it.
   void begin_input(const std::string& path, const InputFile& file, Purpose purpose) override;
   /// Returns true once the command has stopped reading spool's standard input, so that an endless
   /// input ends as in `yes | head`. It is always false with -f (--follow) or -T (--tee).
@@ -28,12 +34,15 @@ class PipeLoader final : public RecordLoader {
   }
   /// Gives no hints about the start of the input, because only the command interprets that text.
   void inspect(const std::string& /*path*/, std::string_view /*start*/) override {}
-  /// `dialect` is that of the command's earlier CSV output for this file.
+  /// Begins a run. `dialect` is the separator and header of the CSV that the command has printed
+  /// for earlier text of this file, so that the new output is parsed in the same way.
   void begin_run(const std::string& dialect) override { command_.file().dialect = dialect; }
-  /// Ends the run and updates `dialect`. `read` has the error if the command did not get all of its
-  /// text. Returns false if the load must stop.
+  /// Ends the run, and sets `dialect` to that of its output. `read` is the result of reading the
+  /// input: an error means that the command's text is incomplete. Returns false if the load must
+  /// stop.
   bool end_run(const Result<void>& read, std::string& dialect) override;
-  /// Drops the results of an atomic file. Returns false if they did not all wait in memory.
+  /// Drops the results of an atomic file. Returns false if that is too late, because they did not
+  /// all wait in memory. The caller must then abandon the transaction.
   bool roll_back(const TrackedFile& file) override;
 
  private:

@@ -39,7 +39,7 @@ struct ProduceOptions : FileOptions {
   /// The command whose output is the input, with --transaction or --cursor-from.
   std::vector<std::string> command;
   std::optional<CursorOptions> cursor;  ///< It is set by --cursor-from or --set-cursor.
-  /// None of the given options needs to look at single records.
+  /// True if none of the given options needs to look at single records, as --where would.
   bool only_plain_options = false;
   /// Files on the command line are decompressed. It is false if the input format may be binary.
   bool decompresses = true;
@@ -47,7 +47,8 @@ struct ProduceOptions : FileOptions {
 
   /// Returns whether files on the command line are read by FileLoader, and not by OnePassInput.
   [[nodiscard]] bool tracks_files() const { return resume || previews_resume || follow; }
-  /// Returns whether --timestamp-format reads each line of the input, before filters and programs.
+  /// Returns whether --timestamp-format takes the time from each line of the input, before any
+  /// filter or program sees the line.
   [[nodiscard]] bool times_input() const {
     return shape.timestamp_format && !shape.timestamp_from && !times_results;
   }
@@ -56,14 +57,17 @@ struct ProduceOptions : FileOptions {
   [[nodiscard]] bool plain_lines() const {
     return only_plain_options && framing.delimiter.size() == 1 && !chooses_singly();
   }
-  /// Returns whether the partitioner chooses anew for each record without a key.
+  /// Returns whether the partitioner chooses anew for each record without a key. A block of lines
+  /// then cannot go to one partition.
   [[nodiscard]] bool chooses_singly() const {
     const PartitionerKind kind = producer.partitioner.value_or(producer.default_partitioner);
     return kind == PartitionerKind::kRoundRobin || kind == PartitionerKind::kRandom;
   }
-  /// Returns how to convert an input to UTF-8. For formats such as JSON and CSV, UTF-16 is detected
-  /// in any input. Lines count as UTF-16 only in a file with a byte order mark. `named` says that
-  /// the input is a file on the command line, and not standard input or a command's output.
+  /// Returns how to convert an input to UTF-8. `named` is true for a file on the command line, and
+  /// false for standard input or a command's output. UTF-16 is detected as follows:
+  /// - In formats such as JSON and CSV, by a byte order mark or by zero bytes.
+  /// - In lines of a `named` file, only by a byte order mark.
+  /// - In any other input, never.
   [[nodiscard]] TextDecoder::Options decoding(const Framer& framer, bool named) const {
     using Utf16 = TextDecoder::Utf16;
     const Utf16 utf16 = framer.transcodes()     ? Utf16::kByMarkOrZeros
@@ -71,6 +75,7 @@ struct ProduceOptions : FileOptions {
                                                 : Utf16::kNever;
     return {utf16, encoding};
   }
+  /// Returns how FileLoader must decompress and convert a file.
   [[nodiscard]] FileText::Decoding file_decoding(const Framer& framer) const {
     return {decompresses, decoding(framer, true), pipes_archives};
   }

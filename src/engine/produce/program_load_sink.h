@@ -1,10 +1,10 @@
 #pragma once
-/// Sends the records of `spool produce` to the user's program (--exec, --pipe or --jq). It gives
-/// them all to a ProgramDriver, as one input partition. ResultHooks supplies the rules for the
-/// results.
+/// Sends the records of `spool produce` to the user's program (--exec, --pipe or --jq). A
+/// ProgramDriver runs the program and stores its results.
 ///
-/// A log is an input file with its rotations, such as app.log and app.log.1. If the program fails
-/// on one of several logs, the other logs still load, provided that:
+/// A failure of the program normally ends the command. There is an exception for an input of
+/// several logs, where a log is a file with its rotations, such as app.log and app.log.1. The other
+/// logs still load, provided that:
 /// - -f (--follow) or --on-bad skip is given, and
 /// - none of --dead-letter, --transaction and --strict is given.
 
@@ -45,28 +45,40 @@ class ProgramLoadSink final : public LoadSink {
         options_(options),
         engine_(engine) {}
 
+  /// Starts the program. Call it after LoadTarget::open(). `files` is the reader of the files of
+  /// --resume or --follow, or else null.
   Result<void> start(FileLoader* files) override;
-  /// Returns false, and handles the record as a bad one, if an earlier attempt met a broker's
-  /// refusal for it.
+  /// Returns true if the record may be sent. Returns false, and hands the record to the
+  /// BadRecordHandler, if an earlier attempt met a broker's refusal for it.
   Result<bool> admit(const ParsedRecord& parsed, ProducerRecord& record,
                      std::string_view text) override;
+  /// Queues the record for the program. `parsed` is the record as the parser found it.
   bool send(const ParsedRecord& parsed, ProducerRecord& record, TimestampMs now) override;
+  /// Queues a bad record for the topic of --dead-letter. The program does not see it.
   Result<bool> send_dead_letter(const BadRecordHandler::DeadLetter& dead_letter) override;
+  /// Queues whole lines from the front of `text`, and returns how many lines and bytes that was.
+  /// `now` is the time at which they were read.
   std::optional<LineSpan> send_lines(std::string_view text, TimestampMs now) override;
+  /// Drops the results of an atomic file, and uncounts its `records`. `log` is the file's active
+  /// path. Returns false if that is too late, because the results did not all wait in memory.
   bool roll_back(std::int64_t records, const std::string& log) override;
+  /// Says that the next records come from `file`. `purpose` says why the file is read.
   void begin_file(const InputFile& file, TextSink::Purpose purpose) override;
+  /// Returns the length of the longest line that send_lines() accepts. It is never nullopt.
   std::optional<std::size_t> line_bytes_max() const override { return line_bytes_max_; }
   /// Keeps the results of an atomic file in memory, so that roll_back() can drop them.
   void begin_deferring() override { program_.defer_to(target_.numbers->deferred); }
+  /// Waits until the results for all records have reached the producer.
   Result<void> drain() override { return program_.drain(); }
+  /// Returns the program's error, or nullopt if it has not failed or a signal is pending.
   std::optional<Error> program_failure() override;
   /// Returns whether the program has failed on one log, and another attempt must load the others.
   bool holds_back_log() const override { return holds_back_log_ && program_.program_failed(); }
-  /// Returns whether the program's failure has left the checkpoint short of the failed record. If
-  /// so, it saves `error`, and the caller must run one last attempt. That attempt reads up to the
-  /// failed record and puts the checkpoint there, so that the user can correct the rest of the
-  /// file. Returns false in that last attempt, after a signal, for atomic files and with
-  /// --cursor-from.
+  /// Returns true, and saves `error`, if the caller must run one last attempt. The checkpoint may
+  /// lag the record on which the program has failed. The last attempt advances it to that record,
+  /// so that the user can correct the rest of the file, and then reports `error`.
+  ///
+  /// Returns false in that last attempt, after a signal, for atomic files and with --cursor-from.
   bool must_catch_up(const Error& error) override;
 
   // PipeLoader uses the following functions. Those that send return the lines and bytes sent.

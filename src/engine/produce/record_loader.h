@@ -1,8 +1,8 @@
 #pragma once
-/// Turns the input text of `spool produce` into records. OnePassInput or FileLoader supplies the
-/// text. The loader asks the Framer for each record, and applies -c (--count), the filters and
-/// --rate. It passes a good record to the LoadSink, and a bad one to the BadRecordHandler. Plain
-/// lines go to the sink in blocks. PipeLoader and CursorLoader extend this class.
+/// Turns the input text of `spool produce` into records. The Framer splits the text, and the loader
+/// applies -c (--count), the filters and --rate. It passes a good record to the LoadSink, and a bad
+/// one to the BadRecordHandler. Plain lines go to the sink in blocks. PipeLoader and CursorLoader
+/// extend this class.
 ///
 /// After the user's program has failed, the checkpoint may lag the records that the program has
 /// processed. To catch up is to read those records again, only to advance the checkpoint.
@@ -17,10 +17,12 @@
 
 namespace spool {
 
-/// Serves one attempt, on one thread. For each input, OnePassInput calls begin_input() and then
-/// parse_text(). FileLoader calls begin_file() and parse() instead, which wrap those two. A
-/// function that parses or sends returns false if the load must stop: -c is reached, or the
-/// Downstream has failed. parse() has further reasons.
+/// Serves one attempt, on one thread. One of two readers supplies the text of each input:
+/// - FileLoader, for the files of --resume or -f (--follow), calls begin_file() and then parse().
+/// - OnePassInput, for other input, calls begin_input() and then parse_text().
+///
+/// A function that parses or sends returns false if the load must stop, because -c is reached or
+/// the downstream has failed. It returns an error if a bad record stops the load.
 class RecordLoader : public TextSink {
  public:
   /// Names the collaborators, all of which are borrowed.
@@ -44,12 +46,14 @@ class RecordLoader : public TextSink {
   void only_catch_up() { only_catches_up_ = true; }
   [[nodiscard]] bool count_reached() const { return sink_.accepted() >= count_max_; }
 
-  /// Begins a file or another input. Messages call it `path`.
+  /// Begins a file or another input, which messages call `path`. `purpose` says whether its text is
+  /// to be loaded, skipped, or read only to catch up.
   virtual void begin_input(const std::string& path, const InputFile& file,
                            Purpose purpose = Purpose::kLoad);
-  /// Parses and sends the records at the front of `text`, and fills in `progress`, even after an
-  /// error. An incomplete last record may be left for the next call, unless `eof` says that the
-  /// input ends here. JsonRecordParser::kPadding bytes after `text` must be readable.
+  /// Parses and sends the records at the front of `text`. `progress` tells how many bytes were
+  /// used, even after an error. An incomplete last record may be left for the next call, unless
+  /// `eof` says that the input ends here. JsonRecordParser::kPadding bytes after `text` must be
+  /// readable.
   [[nodiscard]] Result<bool> parse_text(std::string_view text, bool eof, ParseProgress& progress);
   /// Sends the records of --value, or the one tombstone, in place of any input.
   [[nodiscard]] Result<void> send_given();
@@ -64,8 +68,11 @@ class RecordLoader : public TextSink {
   [[nodiscard]] virtual bool drops_rest_of_input() const { return false; }
 
   // The overrides below implement TextSink, mainly for FileLoader.
+  /// Calls begin_input() for the file. With --resume, also begins its check against retention.
   void begin_file(const TrackedFile& file, Purpose purpose) override;
+  /// Returns the last timestamp read from each log file, which FileLoader saves and restores.
   LastEventTimes& log_times() override { return target_.shaper()->times().logs; }
+  /// Gives the user hints if `start`, the first bytes of an input, suggests a mistake.
   void inspect(const std::string& path, std::string_view start) override {
     observer_.inspect(path, start);
   }
@@ -76,21 +83,27 @@ class RecordLoader : public TextSink {
   /// These two begin and end a run of the --pipe command, so only PipeLoader implements them.
   void begin_run(const std::string& /*dialect*/) override {}
   bool end_run(const Result<void>& /*read*/, std::string& /*dialect*/) override { return true; }
-  /// With `defers`, the file's records wait in memory if they fit, so that roll_back() can drop
-  /// them.
+  /// Begins an atomic file. With `defers`, its records wait in memory if they fit, so that
+  /// roll_back() can drop them.
   void begin_atomic_file(const TrackedFile& file, bool defers) override;
+  /// Waits for the program's results, if any, and returns the file's figures for retention_risk().
   Result<LoadStats> end_atomic_file() override;
   /// Drops the records of the atomic file. Returns false if they did not all wait in memory.
   bool roll_back(const TrackedFile& file) override;
+  /// Returns a keep reason if retention may delete, or has deleted, records of a stored file.
   Risk retention_risk(const LoadStats& stored) override { return target_.retention->risk(stored); }
+  /// Returns "run: COMMAND": the user's command line with `changes`, and with only `file` as input.
   std::string rerun_hint(const TrackedFile& file, OptionChanges changes) override {
     return observer_.rerun_hint(file, changes);
   }
   /// Describes what the expressions of --where and --jq need, such as fields.
   Expressions expressions() override;
-  /// Returns whether the evidence (which of those fields each file has) covers all records parsed
-  /// so far. With --jq or --pipe that requires `waits`, which waits for the program.
+  /// Returns whether it is known, for all records so far, which of those fields they have. --after
+  /// needs this to notice a mistyped field. With --jq or --pipe it is known only once the program
+  /// has finished the records. Pass true for `waits` to wait for that; otherwise the result is
+  /// false.
   bool has_all_evidence(bool waits) override;
+  /// Returns the error of the user's program, or nullopt if the program is not what has failed.
   std::optional<Error> program_failure() override { return sink_.program_failure(); }
   /// Waits until `until_ms`, or until `fd` is readable. Returns false if the load must stop.
   bool pause(std::int64_t until_ms, int fd) override {
@@ -100,9 +113,9 @@ class RecordLoader : public TextSink {
   void show_progress(std::int64_t done, std::int64_t total) override {
     observer_.progress().update(done, sink_.accepted(), {done, total});
   }
+  /// Reports that the target works, as when a checkpoint has new records.
   void on_working() override { restarts_.on_working(); }
-  /// Reports that -f (--follow) has reached the end of its input. Despite its name, this is
-  /// unrelated to a program's failure.
+  /// Reports that -f has reached the end of its input. This is not the catching up after a failure.
   void on_caught_up() override;
 
  protected:

@@ -1,11 +1,11 @@
 #pragma once
-/// Builds the RunnerOptions for the program of `spool produce`. They say how the program's output
-/// is divided into results, filtered and timestamped. This class also implements their callbacks.
-/// ProgramLoadSink owns it.
+/// Configures the runner of `spool produce` with --exec, --pipe or --jq: how the program's output
+/// is divided into results, filtered and timestamped. This class builds the RunnerOptions, and
+/// implements their callbacks. ProgramLoadSink owns it.
 ///
-/// A result comes long after its input was read, when the loader may be at another file. So each
-/// callback gets the offset that the ProgramDriver gave the input record, and finds the file by
-/// that offset. A keep reason for the file goes straight to the checkpoint, as a note.
+/// An `offset` here is no offset in a topic, but the running number that the ProgramDriver gives
+/// each input record. A result may come when the loader is already at another file, so each
+/// callback finds the result's file by this offset.
 
 #include <optional>
 #include <set>
@@ -32,21 +32,21 @@ class ResultHooks {
 
   /// Returns the options, whose callbacks borrow this object. Call it after LoadTarget::open().
   [[nodiscard]] RunnerOptions make_runner_options();
-  /// Returns the number (TrackedFile::source) of the file that the input record at `offset` came
-  /// from. It requires --resume.
+  /// Returns the number by which the resume file knows the file of the input record at `offset`. It
+  /// requires --resume.
   [[nodiscard]] std::int32_t file_number_at(Offset offset) const;
 
  private:
   [[nodiscard]] InputFile& file_at(Offset offset) const {
     return *program_.input()[0].span_of(offset).source.file;
   }
-  /// Returns the partition in which a result counts against retention.bytes, before the Runner has
-  /// chosen one. Returns nullopt if results are spread evenly, or if there is no such limit.
+  /// Predicts a result's partition, for the check against retention.bytes. Returns nullopt if
+  /// results are spread evenly, or if the topic has no such limit.
   [[nodiscard]] std::optional<PartitionId> partition_of(const ProducerRecord& result) const;
   /// Adds the shaper, the filter, and the check of results against the topic's retention.
   void add_shaping(RunnerOptions& runner_options);
-  /// Tells --after to keep the file of the input at `offset`. It does nothing without --resume, or
-  /// with --cursor-from.
+  /// Notes in the checkpoint that --after must keep the file of the input at `offset`. It does
+  /// nothing without --resume, or with --cursor-from.
   void add_keep_reason(Offset offset, KeepReason why);
   void warn_of_mid_file_start(Offset offset);
   [[nodiscard]] Result<bool> select_result(Offset offset, ProducerRecord& record, bool is_trial);

@@ -2,7 +2,6 @@
 /// Keeps `spool produce --resume --after` from deleting a file whose records the topic's retention
 /// may delete at once. It compares the records' age with retention.ms, and their total size with
 /// retention.bytes. The total covers one reading: the text that is read from a file in one go.
-/// LoadTarget owns the validator, and DirectLoadSink or ResultHooks feeds it.
 
 #include <map>
 #include <memory>
@@ -15,12 +14,14 @@
 
 namespace spool {
 
-/// Call begin() for each reading of a file, and add() for its records. It is for one thread.
+/// Call begin() for each reading of a file, and add() for its records. For an ordinary file, add()
+/// returns the keep reason. An atomic file is judged as a whole: save its stats() at its end, and
+/// pass them to risk() before deleting the file. The validator is for one thread.
 class RetentionValidator {
  public:
-  /// Borrows the first three arguments. A change of retention in a log directory is always noticed,
-  /// but on a cluster only with `rereads_config`. Set that flag for --after and --strict, whose
-  /// outcome depends on the limits.
+  /// Borrows the first three arguments. With `rereads_config`, it fetches a cluster's retention
+  /// settings again during the run, as --after and --strict need. In a log directory, changes are
+  /// noticed without that flag.
   RetentionValidator(Backend& backend, const TopicProducer& topic, const ProducerOptions& options,
                      bool rereads_config)
       : backend_(backend), topic_(topic), options_(options), rereads_config_(rereads_config) {}
@@ -36,10 +37,11 @@ class RetentionValidator {
     TimestampMs timestamp;
     std::optional<PartitionId> partition;  ///< It is nullopt if they are spread evenly.
   };
-  /// Counts the records. Returns kOversized if the reading now exceeds retention.bytes in a
-  /// partition, or else kExpired if the records are too old, or else kNone. With a transactional
-  /// producer it always returns kNone, because an atomic file is checked as a whole, with stats()
-  /// and risk().
+  /// Counts the records, and returns the first of these that applies:
+  /// - kNone if the producer is transactional, as it is for atomic files.
+  /// - kOversized if the reading now exceeds retention.bytes in a partition.
+  /// - kExpired if the records are older than retention.ms at the time `now`.
+  /// - kNone otherwise.
   [[nodiscard]] KeepReason add(const Records& records, TimestampMs now) {
     stats_.records += records.count;
     return retention_bytes_ < 0 && now - records.timestamp <= retention_ms_
@@ -48,8 +50,9 @@ class RetentionValidator {
   }
   /// Sums up the records since begin(). Call it at the end of an atomic file.
   [[nodiscard]] TextSink::LoadStats stats() const;
-  /// Checks the stats() of a file that was stored earlier against the topic as it is now. The keep
-  /// reason is kNone if the records are within the limits and retention cannot have deleted any.
+  /// Checks `stored`, the stats() of a file that was stored earlier, against the topic as it is
+  /// now. Returns a keep reason if the records exceed a limit, or if retention may have deleted
+  /// some. Otherwise the keep reason is kNone.
   [[nodiscard]] TextSink::Risk risk(const TextSink::LoadStats& stored);
 
  private:

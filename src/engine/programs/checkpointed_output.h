@@ -3,8 +3,8 @@
 /// replay`, and saves in the file of --resume how far the input is processed. ProgramDriver owns
 /// it, a Runner adds results to it and commits them, and it sends them to the target's Producer.
 ///
-/// The command reads ahead of the program. So when it asks for a checkpoint, the checkpoint is
-/// deferred: it waits until all records before it are committed, and is then called due. Each
+/// produce and replay read ahead of the program, so their checkpoints cannot be saved at once. A
+/// checkpoint is first deferred. It becomes due once all records before it are committed. Each
 /// commit saves the newest due checkpoint. It also saves the program's progress, which is the last
 /// record of each source whose results are stored.
 ///
@@ -34,8 +34,15 @@
 
 namespace spool {
 
-/// Call load() before the target's topics are opened, and start() after that. One thread uses it.
-/// After the first error, which status() keeps, nothing may be stored or saved.
+/// Call load() before the target's topics are opened, and start() after that. The runner then
+/// repeats add() and commit(), while the driver calls defer_checkpoint() and save(). The last call
+/// is save() with Save::kLast. One thread uses the class.
+///
+/// After the first error, which status() keeps, nothing may be stored or saved. Call
+/// uncount_unsaved() then, and ask retries_refusal() whether another attempt is worthwhile.
+///
+/// An `id` is the index of a partition in the InputQueue. An integer `source` is the number of a
+/// source in the resume file.
 class CheckpointedOutput final : public ProgramOutput {
  public:
   /// Borrows all its arguments. `piped` says that the program is --pipe, whose commits can have any
@@ -65,10 +72,11 @@ class CheckpointedOutput final : public ProgramOutput {
     BadRecordPolicy bad_records = {};
   };
   /// Sets the topics, and stores the rest of the sealed results that load() has found. Returns
-  /// Errc::kConflict if the target has records from an interrupted run that had no program. It also
-  /// does if the target has results that neither the checkpoint nor the sealed file accounts for.
+  /// Errc::kConflict if the target has:
+  /// - records from an interrupted run that had no program, or
+  /// - results that neither the checkpoint nor the sealed file accounts for.
   [[nodiscard]] Result<void> start(Targets targets);
-  /// Returns the first error of the target. The command handles it, and the runner only gets
+  /// Returns the first error of the target. produce or replay handles it; the runner only gets
   /// Errc::kCancelled.
   [[nodiscard]] const Result<void>& status() const { return status_; }
   /// Makes `done` the status unless there is an error already, and returns the status.
@@ -86,15 +94,17 @@ class CheckpointedOutput final : public ProgramOutput {
     return file_ != nullptr && !targets_.bad_records.stops(RecordFault::kRefused);
   }
   /// After a failure, returns whether another attempt may get past a refused result. If so, it
-  /// tells that attempt, through `refusal`, which result to leave out, or to seal all results first
-  /// so that the refused one can be found.
+  /// leaves one of two instructions for that attempt in the constructor's `refusal`:
+  /// - which result to leave out, if that is known;
+  /// - otherwise, to seal all results before sending any, so that the refused one can be found.
   [[nodiscard]] bool retries_refusal();
   /// Removes from the record counters the commits that the failed target has not saved. It changes
   /// nothing while the outcome of a commit is unknown.
   void uncount_unsaved();
-  /// Returns how many bytes of input may wait for a commit: from 32 KiB to 24 MiB. With --resume
-  /// the free disk space decides. If the target is a cluster and the program is not --pipe, the
-  /// speed of the last commits decides instead.
+  /// Returns how many bytes of input may wait for a commit. That is 24 MiB without --resume. With
+  /// --resume it is between 32 KiB and 24 MiB:
+  /// - For a directory, or with --pipe, it depends on the free disk space.
+  /// - Otherwise it depends on the speed of the last commits to the cluster.
   [[nodiscard]] std::size_t window_bytes() const { return window_bytes_; }
 
   /// Returns the offset of the last record of `source` whose results are stored, or nullopt if the
@@ -109,26 +119,31 @@ class CheckpointedOutput final : public ProgramOutput {
     if (unverified_.empty() || !unverified_.contains(origin.source)) return 0;
     return std::max<std::int64_t>(*processed(origin.source) + 1 - origin.offset, 0);
   }
-  /// Checks the last record to skip against its saved checksum. Returns Errc::kConflict if the file
-  /// now has another record there, unless --skip-doubtful is given.
+  /// Checks that the skipped records are those that the earlier run has processed. Call it with the
+  /// `checksum` of the last record that count_repeated() covers. Returns Errc::kConflict if the
+  /// file now has another record there, unless --skip-doubtful is given.
   [[nodiscard]] Result<void> verify(const InputSource& source, std::uint64_t checksum);
 
-  /// Keeps a copy of `input`, which becomes due once all records queued so far are committed. At
-  /// most three checkpoints wait, and a further one replaces the newest.
+  /// Keeps a copy of the checkpoint `input`, which becomes due once all records queued so far are
+  /// committed. At most three checkpoints wait, and a further one replaces the newest.
   void defer_checkpoint(const InputProgress& input);
   /// Adds a note to the current, the saved and the deferred checkpoints, and waits until it is
   /// saved.
   void add_note(const std::string& text);
   [[nodiscard]] bool has_due_checkpoint() const;
   /// Saves the newest due checkpoint with the program's progress. If none is due, it saves the
-  /// previous checkpoint again. Save::kLast also removes the file of results.
+  /// previous checkpoint again. Save::kBeside may complete in the background, and Save::kNow waits.
+  /// Save::kLast ends the run, and also removes the file of results. `input_ended` says that the
+  /// whole input has been read.
   [[nodiscard]] Result<void> save(Producer::Save save, bool input_ended = false);
   /// Returns whether results are stored for a record that the last checkpoint has not passed. It is
   /// always false in a replay.
   [[nodiscard]] bool is_ahead() const { return !is_replay() && !program_.processed.empty(); }
 
+  /// Returns the target topic for the results of an input partition, with its partitioning rules.
   ResultRoute route(int id) override { return targets_.routes[static_cast<std::size_t>(id)]; }
   TopicProducer* dead_letters() override { return targets_.dead_letters; }
+  /// Holds a result until commit() sends it or discard() drops it.
   Result<void> add(TopicProducer& topic, PartitionId partition,
                    const ProducerRecord& record) override {
     return held_.add(head_for(topic, partition, record.origin, record.bytes()), record);
@@ -136,20 +151,26 @@ class CheckpointedOutput final : public ProgramOutput {
   Result<void> add_lines(TopicProducer& topic, PartitionId partition,
                          const ResultLines& lines) override;
   void discard() override;
-  /// Lets an atomic file be rolled back. While `records` is active, committed results are held back
-  /// there, and do not go to the target. The target must be transactional.
+  /// Prepares for an atomic file, which may have to be rolled back. While `records` is active,
+  /// commit() buffers the results there instead of sending them. The target must be transactional.
+  /// This has nothing to do with deferred checkpoints.
   void defer_to(DeferredRecords& records) {
     deferred_results_ = &records;
     program_before_ = program_;
   }
   /// Forgets the progress of the commits since defer_to().
   void roll_back() { program_ = program_before_; }
-  /// Returns Commit::kDone, or Errc::kCancelled once status() is an error. The checkpoint may still
-  /// be completing in the background.
+  /// Sends the held results, and saves that each input partition is processed below its offset in
+  /// `positions`. Returns Commit::kDone, or Errc::kCancelled once status() is an error. The
+  /// checkpoint may still be completing in the background.
   Result<Commit> commit(const InputPositions& positions) override;
+  /// Says how many input records the next commit() completes.
   void set_record_count(std::int64_t count) override { held_input_records_ = count; }
   Offset position(int id) override { return queue_[id].committed; }
+  /// Commits a position without results, and saves `text` with it. It never returns false.
   Result<bool> commit_with_metadata(int id, Offset position, const std::string& text) override;
+  /// Returns the partition's saved `text`, or an empty string if there is none. It never returns
+  /// nullopt.
   Result<std::optional<std::string>> committed_metadata(int id) override;
 
  private:

@@ -3,8 +3,9 @@
 /// CommandLauncher, which makes a Command for each run. The runner calls the Command's start(), and
 /// then write(), read() and poll() until poll() reports the end.
 ///
-/// --pipe uses bash, --run uses no shell of the user's, and the other options use sh. If a command
-/// begins with `set -o pipefail` and sh lacks that, it gets bash too.
+/// The command of --pipe runs in bash. That of --run is a list of arguments, which no shell
+/// interprets. The other options use sh. If a command begins with `set -o pipefail` and sh lacks
+/// that, it gets bash too.
 
 #include <cstdint>
 #include <memory>
@@ -28,7 +29,8 @@ namespace spool {
 class CommandLauncher {
  public:
   /// Borrows the options and the engine context. The command in `options` is analysed here, and
-  /// must not change later. If `scratch_dir` is not writable, $TMPDIR or /tmp takes its place.
+  /// must not change later. Long output is buffered in `scratch_dir`. If that is not writable,
+  /// $TMPDIR or /tmp takes its place.
   CommandLauncher(const GroupOptions& options, const EngineContext& engine,
                   std::string scratch_dir);
   ~CommandLauncher();
@@ -75,8 +77,9 @@ class CommandLauncher {
 };
 
 /// Checks the command once, before any record is read, and gives advice on common mistakes such as
-/// `{}` or `$1`. It also ignores SIGPIPE and applies --grace. Fails with Errc::kUsage for an empty
-/// command or a shell syntax error.
+/// `{}` or `$1`. It also makes spool ignore SIGPIPE, and applies --grace (the time that running
+/// commands get after a signal). Fails with Errc::kUsage for an empty command or a shell syntax
+/// error.
 [[nodiscard]] Result<void> prepare_program(const GroupOptions& options,
                                            const EngineContext& engine);
 
@@ -91,9 +94,7 @@ class CommandLauncher {
 /// has succeeded, background processes may still print. --pipe waits until they close the output.
 /// --exec waits for 3 seconds, and then warns and drops the rest.
 ///
-/// The overrides behave as in Process. set_input_file() and write_ahead() supply input before
-/// start(). unread() counts the input that the command has not read. After the end, shrink() frees
-/// all but the output.
+/// No method waits for the command, but the destructor kills a running command and waits for it.
 class Command final : public Process {
  public:
   explicit Command(CommandLauncher& launcher) : launcher_(launcher) {}
@@ -101,23 +102,39 @@ class Command final : public Process {
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
 
+  /// Before start(), makes `input` the command's whole standard input, as a file in memory.
   Result<void> set_input_file(std::string_view input) override;
+  /// Before start(), writes the whole input to a pipe instead. Returns how many bytes fit.
   Result<std::size_t> write_ahead(std::string_view input) override;
+  /// `output` says whether standard output is spool's own, is captured, or is a pipe for read().
+  /// `variables` has the values of the SPOOL_* environment variables.
   Result<void> start(Output output, const JobVariables& variables) override;
+  /// Returns how many bytes the input pipe took, which may be none.
   std::size_t write(std::string_view input) override;
   void close_input() override;
+  /// Returns how many of the written bytes the command has not read.
   std::size_t unread() const override;
   void widen_pipes() override;
+  /// Appends the next piece of output, and returns its size: 0 if there is no more for now.
   Result<std::size_t> read(Buffer& into) override;
+  /// After the end, frees all but the output. Returns an estimate of the memory that remains.
   std::size_t shrink() override;
   /// shrink() counts an open scratch file as so much memory, which limits how many stay open.
   static constexpr std::size_t kDescriptorBytes = std::size_t{128} << 10;
+  /// Makes read() start again at the beginning of the captured output.
   void rewind() override { read_bytes_ = 0; }
+  /// Returns an error if the output could not be captured.
   Result<void> capture_status() const override { return capture_status_; }
 
+  /// Sends SIGTERM; poll() sends SIGKILL a second later. `timed_out` makes the run end as a
+  /// timeout.
   void stop(bool timed_out) override;
+  /// Returns how the run ended, or nullopt while it has not.
   const std::optional<CommandEnd>& poll() override;
+  /// Returns whether a signal for spool has reached the command too, or has made spool stop it.
   bool interrupted() const override { return interrupted_; }
+  /// Adds what poll() waits for. `writes` and `reads` say that the caller also waits to write input
+  /// or to read output.
   void prepare_wait(WaitSet& wait, bool writes, bool reads) const override;
 
  private:

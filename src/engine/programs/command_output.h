@@ -12,11 +12,12 @@
 namespace spool {
 
 /// Parses the output of one run, once. With Pass::kValidate it only checks the records, and with
-/// Pass::kAdd it adds them to the open transaction. It borrows its arguments, and is not
-/// thread-safe.
+/// Pass::kAdd it adds them to the open transaction. `origin` is the input that the run has read.
+/// The class borrows its arguments, and is not thread-safe.
 ///
-/// If the output is CSV and the run continues a file, the header of the earlier run applies. A
-/// first line that repeats that header is not stored.
+/// A file may be processed in several runs, of which only the first prints a CSV header. That
+/// header then applies to the later runs too. If a later run repeats the header, that line is not
+/// stored.
 class CommandOutput {
  public:
   CommandOutput(const RunnerOptions& rules, ResultBuilder& records, const ResultOrigin& origin,
@@ -42,10 +43,10 @@ class CommandOutput {
   bool mid_record_ = false;  ///< The framer has already searched the incomplete record in `text`.
 };
 
-/// Returns a line length beyond which output is certain to be refused as a record, so that the
-/// command can be stopped early. There is a limit only if `framing` splits the output at a
-/// delimiter, parses it as JSON, or takes it as one record. Returns nullopt otherwise, and with
-/// --on-bad skip.
+/// Returns the length beyond which a line of output is certain to be refused as a record, so that
+/// the command can be stopped early. `framing` has the options for splitting the output into
+/// records. Returns nullopt with --on-bad skip, and for any format other than delimited text, JSON,
+/// or the whole output as one record.
 [[nodiscard]] std::optional<Process::LineLimit> line_limit_of(const FramingOptions& framing);
 /// Returns the error for a command that has exceeded that limit. `flag` is its option, such as
 /// --exec.

@@ -16,9 +16,10 @@
 
 namespace spool {
 
-/// Opens the dead-letter topic. A missing topic is created like `spec`, but keeps its records for
-/// ever. It also accepts as large a record as the cluster allows, because a dead letter has more
-/// headers than the original, and may be less compressed.
+/// Opens the dead-letter topic. A missing topic is created with the partitions and configs of
+/// `spec`, but keeps its records for ever. The new topic also accepts as large a record as the
+/// cluster allows, because a dead letter has more headers than the original, and may be less
+/// compressed.
 [[nodiscard]] Result<TopicProducer*> open_dead_letter_topic(Producer& producer,
                                                             const std::string& name,
                                                             TopicSpec spec);
@@ -32,18 +33,22 @@ class DeadLetters {
 
   /// The contents of the `spool.dlq.*` headers.
   struct Facts {
+    /// The failed record's partition and offset, or its file and line.
     InputPlace place;
+    /// Why the record has failed.
     Failure failure;
     /// If true, the headers include the program's exit status and how often it was tried.
     bool has_program = false;
+    /// The consumer group that has read the record, if any.
     std::optional<std::string> group = {};
-    /// If set, the record is a result that this topic has refused, and `place` is not used.
+    /// If set, the record is a result, and this names the topic that has refused it. `place` is
+    /// then not used.
     std::optional<std::string> target = {};
   };
   using Send = std::function<Result<void>(PartitionId, ProducerRecord&)>;
-  /// Makes the dead letter for `original`, and gives it to `send` with its partition. `cause` is
-  /// the message for the user, and names the record. It fails if `send` does, or the topic cannot
-  /// accept the dead letter.
+  /// Makes the dead letter for `original`, and gives it to `send` with its partition in the
+  /// dead-letter `topic`. `cause` is the message for the user, and must name the record. The call
+  /// fails if `send` does, or the topic cannot accept the dead letter.
   ///
   /// The dead letter gets the current time if the original timestamp is missing, might be rejected
   /// or would soon expire. The program's stderr is left out if it would make the record too large.

@@ -9,9 +9,10 @@
 
 namespace spool {
 
-/// Returns the hints for a run that has failed for good, and whose first record is `first`. There
-/// are none after an interruption, and a command that cannot be executed gets no advice to
-/// dead-letter or skip. A hint that does not apply may be an empty string.
+/// Returns the hints for a run that has failed for good, and whose first record is `first`. `end`
+/// says how the command exited, and `outcome` classifies that exit. There are no hints after an
+/// interruption. A command that cannot be executed gets no advice to dead-letter or skip. A hint
+/// that does not apply may be an empty string.
 [[nodiscard]] Hints hints_for_failure(const RunnerOptions& rules, const InputPlace& first,
                                       Outcome outcome, const CommandEnd& end);
 /// Returns the hint to add --dead-letter, as in "--dead-letter orders.dlq" if `at` is in orders.
@@ -26,10 +27,11 @@ namespace spool {
                                     std::int64_t kept_jobs);
 /// Adds a hint on how to skip the failed record in produce or replay with --resume, unless `hints`
 /// has one. No spool command moves a resume file's position. So the hint is to delete the record,
-/// or to run once with a stand-in program that succeeds only for that record.
+/// or to run once with a stand-in program such as `[ $SPOOL_OFFSET = 7 ]`, which succeeds only for
+/// that record.
 ///
-/// The stand-in fails at the next record. For that failure, `hints` is replaced by the advice to go
-/// back to the real program.
+/// The stand-in then fails at the next record, and this function is called again. It recognizes the
+/// stand-in, and replaces `hints` by the advice to go back to the real program.
 void add_resumed_skip_hint(const RunnerOptions& rules, const InputPlace& record, Hints& hints);
 
 /// Returns the error with which a failed program stops spool. Its code is Errc::kCancelled.

@@ -18,26 +18,35 @@ namespace spool {
 
 /// Call resolve_commit() first, and close() last. In between, add() results, and then either
 /// commit() and release(), or discard(). With neither --to nor --dead-letter there is no producer,
-/// and only release() has work to do. One thread uses the class.
+/// and only release() has work to do. An `id` names an input partition for one assignment, and
+/// `positions` maps each id to the next offset to read. One thread uses the class.
 ///
 /// To abandon a transaction is to drop its results, and to read its partitions again from the
 /// group's committed offsets, as after a crash. So no result is stored twice, even if it is unknown
-/// whether the commit took effect.
+/// whether the commit took effect. After a failed commit or abandon(), state() may not be
+/// State::kReady. Call resolve_commit() then, before the next add() or commit().
 class GroupTransaction final : public ProgramOutput {
  public:
   GroupTransaction(SinkContext& context, Backend& backend);
 
   State state() const override { return state_; }
-  /// Opens a producer if there is none or it is broken, and creates missing topics to suit the
-  /// input. For a static group member, opening also aborts the transaction that a killed run has
-  /// left open. Returns true if the last commit was in doubt and turns out to have taken effect.
+  /// Makes state() State::kReady. Returns true only if the last commit was in doubt and turns out
+  /// to have taken effect.
+  ///
+  /// It opens a producer if there is none or the old one is broken, and creates missing topics,
+  /// with settings such as max.message.bytes taken from the input topics. For a static group
+  /// member, it then aborts any transaction that a killed run has left open.
   Result<bool> resolve_commit() override;
-  /// Returns the target for the results of an input partition, which is the last --to topic. It
-  /// first picks up added partitions and changed configs.
+  /// Returns the default topic for the results of an input partition, with the rules for
+  /// partitioning them. The default is the last --to topic. The producer first picks up any added
+  /// partitions and changed configs of its topics.
   ResultRoute route(int id) override;
-  /// Returns the target for a result that names one of the other --to topics, or else nullopt.
+  /// Does the same for a result that names its `topic`. Returns nullopt unless that is one of the
+  /// earlier --to topics; the caller then uses route().
   std::optional<ResultRoute> route_to(std::string_view topic, int id) override;
+  /// Returns the topic of --dead-letter, or null without that option.
   TopicProducer* dead_letters() override { return dead_letters_; }
+  /// Returns the store of --state, or null without that option.
   ProgramState* program_state() override { return program_state_ ? &*program_state_ : nullptr; }
 
   Result<void> add(TopicProducer& topic, PartitionId partition,
@@ -48,27 +57,34 @@ class GroupTransaction final : public ProgramOutput {
                          const ResultLines& lines) override {
     return on_sent(send_lines(topic, partition, lines));
   }
+  /// Returns how many bytes of results one transaction can send before it would time out.
   std::size_t bytes_max() const override {
     return producer_ ? producer_->transaction_bytes_max() : SIZE_MAX;
   }
   void discard() override;
 
-  /// Commits the results with `positions` as the group's offsets. Returns Commit::kLater while the
-  /// group rebalances. Returns Commit::kAbandoned if a partition was lost, or if an outage is to be
-  /// waited out. With --dry-run it only flushes the printed records.
+  /// Commits the results with `positions` as the group's offsets. With --dry-run it only flushes
+  /// the printed records. Besides Commit::kDone, it may return:
+  /// - Commit::kLater: repeat the commit, as while the group rebalances.
+  /// - Commit::kAbandoned: a partition was lost, or an outage is to be waited out.
   Result<Commit> commit(const InputPositions& positions) override;
   /// Starts sending the results in the background, so that the next transaction can fill meanwhile.
-  /// Returns false if it cannot: that needs a cluster, and neither --state nor --dead-letter.
+  /// Returns false if nothing was started; the caller then just commits. It always returns false
+  /// for a log directory, with --state, and with --dead-letter.
   bool send_ahead() override;
+  /// Returns whether the results of send_ahead() are still on their way. Call it only after
+  /// send_ahead() has returned true, because otherwise `overlapping_` may be null.
   bool is_sending() const override { return overlapping_->is_sending(); }
   /// Returns whether the caller should retry after `error`, as in an outage that is waited out.
   bool outlasts(const Error& error) override;
-  /// Abandons the transaction after a failed commit(). Returns false, and does nothing, once the
-  /// command has read as many records as it was asked to.
+  /// Abandons the transaction after a failed commit(), and returns true. Returns false, and does
+  /// nothing, if consume has reached its record limit (-c) and so would not read the records again.
   bool abandon(const InputPositions& positions) override;
   /// Marks the records below `positions` as done, so that the Committer may commit their offsets.
   void release(const InputPositions& positions) override;
+  /// Commits the offsets that release() has marked, without waiting for the Committer's timer.
   Result<void> commit_released() override { return committer_.commit_now(); }
+  /// Returns whether release() has marked an offset of the partition that is not committed yet.
   bool has_uncommitted_release(int id) override {
     return !committer_.up_to_date(id, Extent::kTaken);
   }

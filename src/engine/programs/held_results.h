@@ -25,7 +25,8 @@ class HeldResults {
  public:
   /// `path` is the file for the results. If it is empty, they go to a temporary file in
   /// `scratch_dir`, and cannot be sealed. `before_write` is called before each write to the file.
-  /// It must wait until the results that were sealed earlier are no longer needed.
+  /// The write destroys the previously sealed results, so `before_write` must wait until a
+  /// checkpoint covers them.
   HeldResults(Fs& fs, std::string path, std::string scratch_dir,
               std::function<Result<void>()> before_write)
       : fs_(fs),
@@ -40,9 +41,11 @@ class HeldResults {
   /// later results go to a new file.
   JobMirror* mirror = nullptr;
 
-  /// Appends a result as an entry of queued_record.h. It fails if the file cannot be written.
+  /// Appends a result as one entry. `head` gives its topic, its partition and its input record. It
+  /// fails if the file cannot be written.
   [[nodiscard]] Result<void> add(const QueuedHead& head, const ProducerRecord& record);
-  /// Appends a block of results. each() gives it as one value, with QueuedHead::kLines.
+  /// Appends a block of lines, each of them a result, as one entry. each() gives the whole `text`
+  /// as the record's value, and marks it with QueuedHead::kLines in `key_bytes`.
   [[nodiscard]] Result<void> add_lines(QueuedHead head, std::string_view text);
   using Each = std::function<Result<void>(const QueuedHead&, ProducerRecord&)>;
   /// Calls `call` for each entry in order, and stops at the first error. The record is valid only
@@ -51,7 +54,8 @@ class HeldResults {
   /// Forgets the results, but leaves the file as it is for reuse.
   void clear();
 
-  /// Writes the results and `note` to the file with a checksum, and syncs it. It requires a `path`.
+  /// Writes the results and `note` to the file with a checksum, and syncs it. `note` is any text
+  /// that a rerun needs, such as the topics' names. It requires a `path`.
   [[nodiscard]] Result<void> seal(std::string_view note);
   /// Makes the file's sealed results the held ones, and returns their note. Returns nullopt if the
   /// file is missing, has no results, or fails its checksum.
@@ -60,14 +64,16 @@ class HeldResults {
   /// neither.
   [[nodiscard]] std::optional<std::uint32_t> seal_id() const { return seal_id_; }
   [[nodiscard]] std::int64_t bytes() const { return spilled_ + std::ssize(memory_); }
-  /// Closes and deletes the file and the mirror's copy, and ignores errors.
+  /// Closes and deletes the file and the mirror's copy, and ignores errors. It deletes nothing
+  /// unless this object has the file open, from a write or from load(). So a file that an earlier
+  /// run has left stays unless load() was called.
   void remove();
-  /// Returns an empty HeldResults with another path and no mirror.
+  /// Returns an empty HeldResults with another path and no mirror. To change sealed results safely,
+  /// add the new version to a sibling, seal the sibling, and pass it to replace_by().
   [[nodiscard]] HeldResults sibling(std::string path) const {
     return {fs_, std::move(path), scratch_dir_, before_write_};
   }
-  /// Replaces these results by those of `sealed`, a sibling(). It renames that file over this one,
-  /// which is atomic, and loads it.
+  /// Atomically renames the file of the sibling `sealed` over this object's file, and loads it.
   [[nodiscard]] Result<void> replace_by(const HeldResults& sealed);
   [[nodiscard]] const std::string& path() const { return path_; }
 

@@ -5,7 +5,8 @@
 /// runner, and CheckpointedOutput drops them after each commit.
 ///
 /// The offsets in a queue of produce number the records of all files as one partition. The queue
-/// maps such an offset back to a file and line for messages, and to a RecordOrigin for checkpoints.
+/// maps such an offset back to a file and line for messages, and to a RecordOrigin (a source and
+/// the position in it) for checkpoints.
 
 #include <deque>
 #include <functional>
@@ -23,13 +24,14 @@ namespace spool {
 
 /// Describes an input file of produce. All its queued records share this.
 struct InputFile {
-  std::string name;        ///< It is empty for standard input.
-  std::string dialect;     ///< This is the saved CSV dialect of the output of --pipe, if any.
-  std::string log = name;  ///< A name that a file shares with its rotations.
+  std::string name;     ///< It is empty for standard input.
+  std::string dialect;  ///< This is the saved CSV dialect of the output of --pipe, if any.
+  /// Identifies a log across rotations: a file and its rotated copies all have the same `log`.
+  std::string log = name;
   /// If set, this returns the file's current path, which a rotation may have changed.
   std::function<std::string()> locate = {};
   std::optional<TimestampMs> modified = {};  ///< The mtime, for times that lack a year.
-  /// What --where and --jq have found in the file's records so far.
+  /// Tallies which fields --where and --jq have found or missed in the file's records so far.
   std::shared_ptr<FieldEvidence> evidence = {};
 };
 
@@ -43,16 +45,20 @@ struct InputSource {
 /// A checkpoint has the checksum of the last processed record, by which a rerun notices a changed
 /// file. A line longer than this may reach --pipe in pieces, so it gets no checksum.
 inline constexpr std::size_t kWitnessedLineMax = std::size_t{1} << 20;
-/// A checksum that matches any record. It is saved for a line longer than kWitnessedLineMax. It is
-/// also saved for a file's record that is dead-lettered without reaching the program: a rerun does
-/// not know of a broker's refusal, so it may queue that record in another form.
+/// The checksum that matches any record, so that a rerun skips the comparison. It is saved for:
+/// - a line longer than kWitnessedLineMax;
+/// - a file's record that is dead-lettered without reaching the program. A rerun may not know that
+///   the record is bad, and may then queue it in another form.
 inline constexpr std::uint64_t kAnyRecord = 0;
 /// Returns the checksum of the last line of a block, or kAnyRecord if that line is too long.
 [[nodiscard]] std::uint64_t last_line_checksum(std::string_view text, char delimiter);
 
-/// Fill in `partitions` before adding records; the index of a partition is its id. The queue has no
-/// size limit, so the caller watches bytes(). It counts a record as read when the runner gets it.
-/// One thread uses it.
+/// Fill in `partitions` first; the index of a partition is its `id`. A record then passes through
+/// add(), deliver() and, after its commit, drop(). Until drop(), rewind() can have it delivered
+/// again.
+///
+/// The queue has no size limit, so the caller watches bytes(). It counts a record as read when the
+/// runner gets it. One thread uses it.
 class InputQueue final : public ProgramInput {
  public:
   /// A range of records with consecutive offsets, origins and lines. It ends where the next one
@@ -102,7 +108,8 @@ class InputQueue final : public ProgramInput {
   bool is_ended = false;       ///< The caller will add no more records.
   bool commit_needed = false;  ///< The caller adds no record until there is a commit.
 
-  /// Copies a record into the queue. With `rejected`, it is later given to Runner::reject().
+  /// Copies a record into the queue. If `rejected` is not null, the record bypasses the program,
+  /// and is dead-lettered for that reason.
   void add(const InputRecord& record, const InputSource& source, const Failure* rejected);
   void add(const InputLines& lines, const InputSource& source);
   /// Gives a record or a block to the runner without keeping it. This suits only the runner of
@@ -111,15 +118,15 @@ class InputQueue final : public ProgramInput {
   void send_directly(Runner& runner, const InputRecord& record, const InputSource& source);
   void send_directly(Runner& runner, const InputLines& lines, const InputSource& source);
   /// Gives the runner as many queued records as it accepts. Returns false if the runner has failed
-  /// and wants no more. `expects_more` says that further records are about to be added. A partition
-  /// that runs empty then does not count as caught up, so the runner may wait to fill a batch.
+  /// and wants no more. `expects_more` says that further records are about to be added. The runner
+  /// may then wait to fill a batch, even if the queue runs empty.
   [[nodiscard]] bool deliver(Runner& runner, bool expects_more);
   /// Returns whether deliver() would hand over a record now.
   [[nodiscard]] bool can_deliver(const Runner& runner) const;
 
   using EachLast = std::function<void(const RecordOrigin&, std::uint64_t checksum)>;
-  /// Reports how far a commit up to `next` gets in each source. For each queued Span, it calls
-  /// `each` with the span's last record below `next`.
+  /// Reports how far a commit up to `next` gets in each source, for the checkpoint. For each queued
+  /// Span, it calls `each` with the origin and the checksum of the span's last record below `next`.
   void each_last(int id, Offset next, const EachLast& each) const;
   /// Marks the records below `next` as committed, and frees them. They must have been delivered.
   void drop(int id, Offset next);
@@ -135,9 +142,10 @@ class InputQueue final : public ProgramInput {
   // These let produce go on with its other files after the program has failed on one.
   /// Returns the file of the first uncommitted record, or null if there is none.
   [[nodiscard]] std::shared_ptr<InputFile> first_uncommitted_file() const;
-  /// Rewinds so that the next failure belongs to a single file: each file that the runner had is
-  /// delivered again only once the previous file is committed. Returns false, and does nothing, if
-  /// the runner's uncommitted records do not come from several files.
+  /// Finds out which file is at fault after the program has failed on records of several files. It
+  /// rewinds, and then delivers those records again one file at a time, each after the previous
+  /// file's commit. Returns false, and does nothing, unless the runner had records of several
+  /// files.
   [[nodiscard]] bool separate_files();
   /// Drops the uncommitted records of the files with this InputFile::log, and blocks their further
   /// records. The other records are rewound, and get new offsets after the old end.
@@ -148,13 +156,18 @@ class InputQueue final : public ProgramInput {
     return !blocked_logs_.empty() && blocked_logs_.contains(source.file->log);
   }
 
+  /// Returns the partition's state. It is never nullopt, because the queue loses no partition.
   std::optional<Status> find(int id) const override;
+  /// Returns whether a partition has records waiting. A non-empty `among` selects the partitions.
   bool has_records(const Among& among) const override;
   bool ended() const override { return is_ended && undelivered_bytes() == 0; }
+  /// Returns whether further records come only after the runner's next commit.
   bool needs_commit() const override { return commit_needed || awaits_earlier_file(); }
+  /// Subtracts records that the runner will not complete from the count of records read.
   void give_back(std::int64_t records) override { counters_.give_back(records); }
   void rewind(int id, Offset offset) override;
   InputPlace place(const TopicPartition& at, Offset offset) const override;
+  /// Returns whether `name` is an input topic.
   bool has_topic(const std::string& name) const override {
     return has_any_topic || topics.contains(name);
   }

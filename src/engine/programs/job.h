@@ -41,7 +41,8 @@ class ExecJob {
   [[nodiscard]] std::string name() const;
 
   /// Appends a record, which is allowed only before the first run. With `traces_key`, the job
-  /// remembers which partition the key came from, to help choose the partitions of the results.
+  /// remembers the record's key and partition, so that a result with the same key can stay in that
+  /// partition.
   void add(const InputRecord& record, bool traces_key);
   /// Appends a block of at most lines_wanted() records. It must not be used with --dead-letter or
   /// --keep-metadata, which need originals: copies of the records as they were read.
@@ -63,11 +64,13 @@ class ExecJob {
   [[nodiscard]] std::int64_t remaining() const {
     return static_cast<std::int64_t>(entries_.size() - begin_);
   }
-  /// Returns the distinct hashes of the decoded keys of the whole job.
+  /// Returns the distinct hashes of the decoded keys of the whole job. Jobs that share a key must
+  /// run in order.
   [[nodiscard]] const std::vector<std::size_t>& keys();
 
   // These describe the current range, which must not be empty. input() is the text that the command
-  // reads, and next() is the offset after the last record.
+  // reads. is_last() says that no range follows. first() is the offset of the first record, next()
+  // is the offset after the last one, and attempts() counts the range's failed runs.
   [[nodiscard]] std::string_view input() const;
   [[nodiscard]] std::int64_t count() const { return static_cast<std::int64_t>(end() - begin_); }
   [[nodiscard]] bool is_last() const { return end() == entries_.size(); }
@@ -84,7 +87,8 @@ class ExecJob {
   /// Shortens the current range to at most so many records. The rest becomes the next range.
   void limit(std::int64_t records);
   /// Returns how many records end within the first `bytes` of input(), and whether those bytes end
-  /// exactly at a record's boundary.
+  /// exactly at a record's boundary. This tells how far a command got if it exited without reading
+  /// all its input.
   [[nodiscard]] std::pair<std::int64_t, bool> records_within(std::size_t bytes) const;
 
   /// Says what follows a failed run:

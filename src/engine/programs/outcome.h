@@ -60,9 +60,11 @@ class RetryWatch {
  public:
   explicit RetryWatch(Reporter reporter) : reporter_(std::move(reporter)) {}
 
-  /// Remembers the text of a failure, starts the 30 seconds if it is the first, and calls check().
+  /// Notes a failure without announcing a retry. It keeps `text` for the warning, starts the 30
+  /// seconds at the record's first failure, and calls check().
   void on_failure(Attempts& attempts, std::string text, std::int64_t now_ms);
-  /// Reports that a retry follows, calls on_failure(), and returns the delay before the retry.
+  /// Announces a retry, calls on_failure(), and returns the delay before the retry. Call it when
+  /// Attempts::count() has returned kRetry. `text` says where and why the run has failed.
   [[nodiscard]] std::int64_t plan(Attempts& attempts, Outcome outcome, const GroupOptions& options,
                                   std::string text);
   /// Gives the warning if it is due. The runner calls it while a record waits for its next attempt.
@@ -79,8 +81,9 @@ struct Failure {
   CommandEnd end = {};
   std::int64_t attempts = 0;  ///< It is 0 if no command has seen the record.
   bool truncated = false;     ///< Only the start of the record was kept.
-  /// The record counts towards -c and --max-failures. This is false if --where could not test the
-  /// record, because such a failure says nothing about the program.
+  /// The record counts towards consume's record limit (-c) and towards --max-failures. This is
+  /// false if --where could not test the record, because such a failure says nothing about the
+  /// program.
   bool counts = true;
 
   /// Returns the failure of a topic's record that never reaches the program.
@@ -90,7 +93,8 @@ struct Failure {
 };
 
 /// Returns a text such as "the command exited with status 1 (attempt 2 of 3)". `attempt` counts
-/// from 1, and 0 leaves it out.
+/// from 1, and 0 leaves it out. `stdout_closed` adds that spool's standard output is closed, as the
+/// likely cause.
 [[nodiscard]] std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
                                            std::int64_t attempt, bool stdout_closed);
 /// Returns how long to wait before dead-lettering the record: 250 ms if SIGINT, SIGTERM or SIGHUP
@@ -103,7 +107,8 @@ struct Failure {
 }
 
 /// Adds hints, such as to use --batch N, if a smaller transaction might have avoided this error of
-/// --pipe. Returns any other error unchanged. `condition` is text to insert after "--batch N".
+/// --pipe. Returns any other error unchanged. `condition` is inserted after "--batch N" in the
+/// hint, and is normally empty.
 [[nodiscard]] Error with_batch_advice(Error error, std::string_view condition = {});
 
 /// After a rebalance revokes a partition, its jobs in progress may start commands for this long.

@@ -54,7 +54,8 @@ struct QueuedJob : ExecJob {
   std::int64_t due_ms = steady_ms();
   std::unique_ptr<Process> command;  ///< This is the process of the latest run, with its output.
   std::size_t bytes_written = 0;     ///< The command has been given so much of text().
-  /// The job's number of records when it was last looked up among the kept jobs.
+  /// The job's number of records when it was last looked up among the kept jobs of an earlier run.
+  /// It is looked up again only after it has grown.
   std::int64_t cache_lookup_count = 0;
   std::string csv_input;  ///< During a run with --csv, it holds the header line and input().
   /// Set at the job's first failure, so that the CircuitBreaker counts the job only once.
@@ -76,9 +77,9 @@ struct QueuedJob : ExecJob {
   std::vector<QueuedJob*> blocked_jobs;  ///< These later jobs wait for it, once for each key.
 };
 
-/// A job enters with add() and add_key(), frees its keys with finish(), and leaves with
-/// drop_front(). Its address never changes. Of the unfinished jobs with the same key, only the
-/// earliest can be in `unblocked`.
+/// Call add() for a new job, and add_key() for each of its records. Call finish() when the job will
+/// not run again, and drop_front() to remove the oldest job. A job's address never changes. Of the
+/// unfinished jobs with the same key, only the earliest can be in `unblocked`.
 class PartitionJobs {
  public:
   std::deque<QueuedJob> jobs;  ///< It holds all jobs in offset order, including finished ones.
@@ -132,10 +133,12 @@ class PartitionJobs {
     for (QueuedJob* follower : std::exchange(job.blocked_jobs, {}))
       if (--follower->blocking_keys == 0) unblocked.emplace(follower->serial, follower);
   }
-  /// Checks --max-failures; call it once the job has a `failure`. Sets `streak_end` if `limit`
-  /// consecutive jobs have now failed. Jobs are consecutive by input order, not by time, because
-  /// scattered bad records often fail before the good ones between them succeed. A failure whose
-  /// Failure::counts is false neither adds to the streak nor ends it.
+  /// Applies --max-failures, whose value is `limit`. Call it once the job has a `failure`. If
+  /// `limit` consecutive jobs have now failed, it sets `streak_end` to the last of them.
+  ///
+  /// Consecutive means in input order, not in time: scattered bad records often fail before the
+  /// good ones between them succeed. A failure that is not the program's (Failure::counts is false)
+  /// neither adds to the streak nor ends it.
   void on_dead_letter(const QueuedJob& job, std::int64_t limit) {
     const auto has_failed = [](const QueuedJob& j) { return j.failure && j.is_last(); };
     const auto at = std::ranges::lower_bound(jobs, job.serial, {}, &QueuedJob::serial);

@@ -4,11 +4,12 @@
 /// record for ever. ExecRunner and StreamRunner consult the detector before they start commands.
 ///
 /// A crash count is kept as `spool.crashes=N` in the metadata of the partition's committed offset.
-/// Any ordinary commit clears it. What spool does with a new partition depends on that count:
-/// - No count: it commits -1 before the first run.
-/// - -1: spool was killed once, which says nothing about the records. It commits 0.
+/// Any ordinary commit clears it. So a count that is still there shows that spool was killed. When
+/// a partition is assigned, spool reads the count:
+/// - No count: spool commits -1 before the first run, so that a kill leaves a trace.
+/// - -1: spool was killed once, which says nothing about the records. spool commits 0.
 /// - 0 or more: the partition is a suspect, so spool makes one small run at a time. Before it runs
-///   a record alone, it commits how often that record has been started alone.
+///   a record alone, it commits the count plus one. The count starts over for each record.
 ///
 /// A record that has been started alone kCrashesMax times is dead-lettered without another run.
 
@@ -21,9 +22,10 @@
 
 namespace spool {
 
-/// For each assigned partition, the runner calls enter(), then begin() and survived() around its
-/// runs, and at last leave() or finish(). Without --dead-letter, no partition is a suspect, and
-/// nothing is committed. The class is for the runner's thread.
+/// For each assigned partition, the runner calls enter(), then begin() before and survived() after
+/// each run, and at last leave() or finish(). A run is one execution of the user's command, and
+/// `id` identifies the partition's assignment. Without --dead-letter, no partition is a suspect,
+/// and nothing is committed. The class is for the runner's thread.
 class PoisonPillDetector {
  public:
   static constexpr std::int64_t kCrashesMax = 5;
@@ -36,19 +38,21 @@ class PoisonPillDetector {
   /// Returns whether a suspect partition has work left. The runner must then make one run at a
   /// time, and commit all earlier results before each.
   [[nodiscard]] bool cautious() const;
-  /// Returns whether the partition is a suspect. The suspicion ends once (--batch times -j) of its
-  /// records have run without killing spool, and 3 seconds have passed.
+  /// Returns whether the partition is a suspect. The suspicion lasts at least 3 seconds, and until
+  /// as many records have run as can be in progress at once: 40 with --batch 10 -j 4.
   [[nodiscard]] bool suspects(int id) const;
   /// Returns the most records that a run of a suspect partition may have. The limit starts at 1,
   /// and grows to twice the largest run that spool has survived.
   [[nodiscard]] std::int64_t limit(int id) const { return partitions_.at(id).limit; }
 
-  /// After kNotNow, the count could not be committed, and begin() must be called again later.
+  /// The answer of begin():
+  /// - kRun: start the run.
+  /// - kNotNow: the count could not be committed, so call begin() again later.
+  /// - kDeadLetter: the record is a poison pill, so dead-letter it without a run.
   enum class Verdict : std::uint8_t { kRun, kNotNow, kDeadLetter };
   /// Decides whether a run of `records` records, from `first` on, may start. For a suspect
-  /// partition, it commits the crash count first. `held` says that an earlier record's dead letter
-  /// is not stored yet. No offset may be committed past that record, so the run then starts without
-  /// a commit.
+  /// partition, it commits the crash count first. Set `held` if an earlier record's dead letter is
+  /// not stored yet. The run then starts without that commit, which would skip the earlier record.
   [[nodiscard]] Result<Verdict> begin(int id, Offset first, std::int64_t records, bool held);
   /// Notes that a run has ended, with any status, and that spool is still alive.
   void survived(int id, std::int64_t records);

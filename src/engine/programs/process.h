@@ -43,16 +43,17 @@ struct CommandEnd {
   // These describe a shell pipeline such as `a | b`, whose stages are `a` and `b`.
   std::string stage = {};  ///< It names the stage that `status` is from, if that is known.
   Hints hints = {};        ///< They belong to the error or warning about this run.
-  /// It describes a failed stage whose status the shell did not pass on, if that is worth a
-  /// warning.
+  /// The text of a warning that a stage has failed although the shell did not report it, as for `a`
+  /// in `a | b`. It is empty if no warning is needed.
   std::string ignored_failure = {};
-  /// The shell has hidden a stage's failure, even if that is not worth a warning.
+  /// A stage has failed in that way. This is also set if `ignored_failure` is empty.
   bool has_failed_stage = false;
 };
 
-/// The caller may first call set_input_file() or write_ahead(). It then calls start(), and repeats
-/// write(), read() and poll() until poll() reports the end. No method waits for the command, but
-/// destroying a running Process kills it and waits for that. The class is for one thread.
+/// The caller may first supply the whole input, with either set_input_file() or write_ahead(). It
+/// then calls start(), and repeats write(), read() and poll() until poll() reports the end. No
+/// method waits for the command, but destroying a running Process kills it and waits for that. The
+/// class is for one thread.
 class Process {
  public:
   /// Says where the command's standard output goes. With kInherited, it is spool's own. With
@@ -73,7 +74,8 @@ class Process {
   /// command still sees all of it, which a pipe cannot promise.
   [[nodiscard]] virtual Result<void> set_input_file(std::string_view input) = 0;
   /// Writes to the command's input pipe before start(), and returns how many bytes the pipe took.
-  /// `input` must be the whole input: if all of it fits, the input is closed.
+  /// `input` must be the whole input: if all of it fits, the input is closed. Otherwise write() the
+  /// rest after start().
   [[nodiscard]] virtual Result<std::size_t> write_ahead(std::string_view /*input*/) { return 0; }
   [[nodiscard]] virtual Result<void> start(Output output, const JobVariables& variables) = 0;
   /// Returns how much of `input` the pipe took, which may be nothing.
@@ -98,7 +100,8 @@ class Process {
   /// Checks on the command, and sends the signals that are due. Returns how the run ended, or
   /// nullopt while it has not.
   [[nodiscard]] virtual const std::optional<CommandEnd>& poll() = 0;
-  /// Returns CommandEnd::interrupted as far as it is known before the end.
+  /// Returns whether a signal for spool has interrupted the run so far. It works before the end
+  /// too.
   [[nodiscard]] virtual bool interrupted() const { return false; }
   /// Adds what poll() waits for. `writes` and `reads` say that the caller also waits to write input
   /// or to read output.

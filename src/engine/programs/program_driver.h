@@ -1,7 +1,7 @@
 #pragma once
-/// Runs the user's program (--exec, --pipe or --jq) for `spool produce` and `spool replay`. The
-/// command adds the records that it reads, and uses the driver in place of its Producer for
-/// checkpoints and polling. The driver connects three parts:
+/// Runs the user's program (--exec, --pipe or --jq) for `spool produce` and `spool replay`. Here,
+/// the command is produce or replay. It adds the records that it reads, and uses the driver in
+/// place of its Producer for checkpoints and polling. The driver connects three parts:
 ///
 ///   command -> InputQueue -> Runner -> CheckpointedOutput -> the target's Producer
 ///
@@ -20,11 +20,14 @@ namespace spool {
 
 /// Call open(), open the target's topics, call start(), add records and checkpoints, and end with
 /// finish(). After the program or the target has failed, no more records are accepted, and finish()
-/// returns the error. The target's error comes before the program's.
+/// returns the error. If both have failed, that is the target's error. The driver can recover from
+/// the program's failure in two ways, both of which start a new runner: `on_failed_file` and
+/// roll_back().
 class ProgramDriver final : public Downstream {
  public:
   /// Makes a driver, and loads the progress of an earlier run. Call it before the target's topics
-  /// are opened. It copies `options` and borrows the rest.
+  /// are opened. It copies `options` and borrows the rest. `refusal` passes what is known of a
+  /// refused result from one attempt to the next.
   [[nodiscard]] static Result<std::unique_ptr<ProgramDriver>> open(Producer& target,
                                                                    const GroupOptions& options,
                                                                    Backend& backend,
@@ -34,8 +37,8 @@ class ProgramDriver final : public Downstream {
   /// An input partition. All the files of produce are a single one.
   struct Partition {
     TopicPartition at;
-    /// The offset of its next record. If it is unset, that is the number of records processed so
-    /// far.
+    /// The offset of the first record that will be added. If unset, the offsets continue from the
+    /// number of records that earlier runs have processed.
     std::optional<Offset> start;
     ResultRoute route;  ///< The target topic for the partition's results.
   };
@@ -47,6 +50,7 @@ class ProgramDriver final : public Downstream {
     Producer* dead_letter_producer = nullptr;
     /// It is called before each commit, to make the records that were read durable at their source.
     std::function<Result<void>()> before_commit = {};
+    /// Returns the checkpoint note which says that --on-bad skip has left out a source's result.
     CheckpointedOutput::SkipNote skip_note = {};
   };
   /// Stores what an earlier run has sealed, and makes the runner. Call it after the topics are open
@@ -59,7 +63,8 @@ class ProgramDriver final : public Downstream {
   std::function<bool(const InputFile&, const Error&)> on_failed_file;
 
   // The next three functions wait while too much input is queued, and skip the records that an
-  // earlier run has processed.
+  // earlier run has processed. `source` says where the first record comes from, such as its file
+  // and line.
   /// Adds a record. If `rejected` is set, the program does not get the record, which is
   /// dead-lettered for that reason, in input order. Returns false if the driver has stopped.
   [[nodiscard]] bool add(const InputRecord& record, const InputSource& source,
@@ -69,8 +74,9 @@ class ProgramDriver final : public Downstream {
   /// driver has stopped.
   [[nodiscard]] std::optional<LineSpan> add_lines(std::string_view text, std::size_t line_max,
                                                   TimestampMs timestamp, const InputSource& source);
-  /// Adds text without a line end, for --pipe. `goes_on` says that the next call continues the
-  /// line, which is allowed only without --batch. Returns false if the driver has stopped.
+  /// Adds text without a line end, for --pipe. With `goes_on`, the text is a piece of a long line
+  /// that the next call continues; that is allowed only without --batch. Otherwise the text counts
+  /// as a record. Returns false if the driver has stopped.
   [[nodiscard]] bool add_unended(std::string_view text, bool goes_on, const InputSource& source);
   /// Ends the input of the current run of --pipe. If `waits` is true or there is no --batch, it
   /// also waits until the run's results are committed.
@@ -83,15 +89,16 @@ class ProgramDriver final : public Downstream {
   /// Holds back the results of an atomic file in `records`, while that is active, so that
   /// roll_back() can drop them. Call it before adding the file's records.
   void defer_to(DeferredRecords& records) { output_.defer_to(records); }
-  /// Drops the records and the progress of the atomic file whose InputFile::log is `log`, and
-  /// starts a new runner. Returns false if the target already has some of the file's results, or if
-  /// the job cannot go on.
+  /// Undoes an atomic file: drops its queued records and its progress, and starts a new runner.
+  /// `records` is as for defer_to(), and `log` is the file's InputFile::log, the name that it
+  /// shares with its rotations. Returns false if the target already has some of the file's results,
+  /// or if the job cannot go on.
   [[nodiscard]] bool roll_back(const DeferredRecords& records, const std::string& log);
   /// Removes the records of an aborted transaction from the record counters. Call it after
   /// discard().
   void uncount_unsaved() { output_.uncount_unsaved(); }
-  /// Returns whether the program has succeeded before the end of its input, so that the rest is
-  /// dropped.
+  /// Returns whether the program has exited successfully without reading all its input, as head(1)
+  /// does. Further records of that run are dropped.
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 
   [[nodiscard]] InputQueue& input() { return queue_; }
@@ -109,8 +116,8 @@ class ProgramDriver final : public Downstream {
   [[nodiscard]] bool program_failed() const { return !program_status_ && output_.status(); }
   /// Returns the program's error. It requires program_failed().
   [[nodiscard]] const Error& failure() const { return program_status_.error(); }
-  /// Makes the last checkpoint say that the next run needs a program too. It is for an attempt that
-  /// only stores the records before a known failure.
+  /// Makes the last checkpoint say that the next run needs a program too. Call it if this attempt
+  /// will stop early on purpose, before a record that is known to fail.
   void leave_unfinished() { output_.unfinished = true; }
   /// Returns how many records were passed in but are not committed. That includes those that add()
   /// turned away because the driver had stopped.
@@ -120,14 +127,18 @@ class ProgramDriver final : public Downstream {
   [[nodiscard]] bool stopped_within_file() const { return program_failed() && output_.is_ahead(); }
 
   ResumeFile* resume_file() const override { return target_.resume_file(); }
-  /// Keeps the checkpoint `input`, to be saved once the records added so far are committed.
-  /// Save::kNow waits for that, and Save::kLast calls finish(). Before start(), the checkpoint goes
-  /// straight to the target.
+  /// Keeps the checkpoint `input`, to be saved once the records added so far are committed. Before
+  /// start(), the checkpoint goes straight to the target. `save` says how long to wait:
+  /// - Save::kBeside does not wait for the program.
+  /// - Save::kNow waits until the checkpoint is saved.
+  /// - Save::kLast calls finish().
   Result<void> checkpoint(const InputProgress& input, Save save) override;
   void prepare_wait(WaitSet& wait) override;
   void poll() override;
-  /// Tells the runner that the input has paused, so that it need not wait to fill a batch.
+  /// Tells the runner that the input has paused, so that it need not wait to fill a batch. It
+  /// always returns true, which means that the call need not be repeated.
   bool flush() override;
+  /// Returns whether the program or the target has failed.
   bool failed() override { return !status() || target_.failed(); }
   /// Lets the program process the queued records, ends it, saves the last checkpoint, and finishes
   /// the target. A run of --pipe without --batch is complete only if end_run() was called first.

@@ -5,6 +5,9 @@
 ///
 /// GroupTransaction implements it for `spool consume`, and CheckpointedOutput for `spool produce`
 /// and `spool replay`. Runners use it through ResultTransaction and ResultBuilder.
+///
+/// An `id` is the number by which the runner knows an input partition. In consume, a partition gets
+/// a new id each time that it is assigned. A position is the offset of the next record to process.
 
 #include <map>
 #include <optional>
@@ -38,6 +41,14 @@ struct ResultLines {
 ///
 /// - commit() stores the results, and release() then reports their input as done.
 /// - discard() drops the results.
+///
+/// If commit() returns an error, the caller takes the first of these steps that applies:
+///
+/// - If a broker has refused a result that is to be dead-lettered, call abandon(). If that returns
+///   true, the records are read again, so that the caller can search for the bad one.
+/// - If outlasts() is true for the error, call resolve_commit() later. If that returns true, the
+///   commit has succeeded after all, so call release(). If it returns false, repeat commit().
+/// - Otherwise the error is final, and nothing more may be committed.
 ///
 /// The RecordOrigin of an added result has the partition id and the offset of its input. Only the
 /// runner's thread uses the output.
@@ -88,18 +99,18 @@ class ProgramOutput {
   /// Stores the held results and `positions` atomically. It requires State::kReady.
   [[nodiscard]] virtual Result<Commit> commit(const InputPositions& positions) = 0;
   /// Starts sending the held results in the background, so that those of the next transaction can
-  /// be added meanwhile. Returns false if the output cannot do that. Afterwards, commit() covers
+  /// be added meanwhile. Returns false if the output cannot do that. After true, commit() covers
   /// only the results that were sent ahead, and discard() drops only those added since.
   [[nodiscard]] virtual bool send_ahead() { return false; }
   /// Returns whether commit() would have to wait for the results that were sent ahead.
   [[nodiscard]] virtual bool is_sending() const { return false; }
   /// Says how many input records the next commit() completes, including dead-lettered ones.
   virtual void set_record_count(std::int64_t /*count*/) {}
-  /// Returns whether the output can wait out this error of resolve_commit() or commit(), such as an
-  /// outage. If so, the caller tries again later.
+  /// Returns whether an error of resolve_commit() or commit() is temporary, such as an outage that
+  /// is to be waited out. If so, the caller tries again later.
   [[nodiscard]] virtual bool outlasts(const Error& /*error*/) { return false; }
   /// Gives up a failed commit(): drops the results, and has their records read again under new ids.
-  /// Returns false if that is not possible.
+  /// Returns false, and does nothing, if the records cannot be read again.
   [[nodiscard]] virtual bool abandon(const InputPositions& /*positions*/) { return false; }
   /// Reports that the records below `positions` need nothing more: their results are committed, or
   /// they had none to store. In consume, released positions are then committed in the background.
@@ -111,8 +122,9 @@ class ProgramOutput {
   /// Returns the partition's position, as it was last committed or released.
   [[nodiscard]] virtual Offset position(int id) = 0;
 
-  /// Commits a position without results, with `text` as its metadata. Any later commit clears the
-  /// metadata. Returns false if the group is rebalancing, so that the caller must try again.
+  /// Commits a position without results, with `text` as its metadata. spool counts its own crashes
+  /// there. Any later commit clears the metadata. Returns false if the group is rebalancing, so
+  /// that the caller must try again.
   [[nodiscard]] virtual Result<bool> commit_with_metadata(int id, Offset position,
                                                           const std::string& text) = 0;
   /// Returns the metadata of the partition's last commit, or nullopt if an outage hides it for now.

@@ -37,12 +37,13 @@ class ProgramState {
   ProgramState& operator=(const ProgramState&) = delete;
 
   /// Opens the state topic; call it first, and again for each new producer. A missing topic is
-  /// created as a compacted one with the partitions of `sources`. Returns Errc::kConflict if
-  /// retention would delete the state.
+  /// created as a compacted one with as many partitions as the input topics, `sources`, need.
+  /// Returns Errc::kConflict if retention would delete the state.
   [[nodiscard]] Result<void> open(Producer& producer, std::span<const TopicInfo> sources);
   /// Checks input partitions for which the group has no committed offset, before they are read.
   /// Returns Errc::kConflict if the group has already committed state for such a partition, because
-  /// its records would be applied twice. Keys that the user has put in the topic are allowed.
+  /// its records would be applied twice. Initial state that the user has written to the topic is no
+  /// conflict.
   [[nodiscard]] Result<void> check_without_offsets(const std::vector<TopicPartition>& partitions);
   /// Warns that the topic `input` is read from before its committed offset, so that the state
   /// already includes records that will come again.

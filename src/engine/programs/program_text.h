@@ -1,7 +1,7 @@
 #pragma once
 /// Formats a topic's record as the text that the user's program reads, in consume and replay. A
-/// command gets what consume would print with the same options, such as -J, -K or --csv. Without a
-/// command, as for --jq, the text is just the value.
+/// command gets what consume would print with the same options, such as --csv, -J (JSON) or -K (a
+/// key delimiter). Without a command, as for --jq, the text is just the value.
 
 #include <string>
 
@@ -20,9 +20,10 @@ class ProgramText {
         is_value_(!has_command_ || (printer.value_as_it_stands() && !options.key_delimiter)),
         awaits_heading_(options.csv && printer.heading().empty()) {}
 
-  /// Sets `out.text`, `out.decoded_key` and, if the text still needs its delimiter, `out.ending`.
-  /// `decoded` is the reader's current record after any schema was applied, and `number` counts the
-  /// records from 1. The text is valid until the next call, and only as long as `decoded`.
+  /// Sets `out.text` and `out.decoded_key`. If the text lacks its delimiter, that goes in
+  /// `out.ending`, which saves copying the value. `decoded` is the reader's current record after
+  /// any schema was applied, and `number` counts the records from 1. The text is valid until the
+  /// next call, and only as long as `decoded`.
   void format(const PartitionReader& reader, const RecordView& decoded, std::int64_t number,
               InputRecord& out) {
     out.decoded_key = decoded.key;

@@ -63,14 +63,16 @@ class ResultBuilder {
   /// results go to a topic.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
 
-  /// Adds the record that `framer` has just parsed, as a result or as an update of --state. Fails
-  /// if the result is invalid or its topic would refuse it, unless --on-bad skips the result. A
-  /// result that a filter drops is no error.
+  /// Adds the record that `framer`, a parser from framer(), has just parsed. It becomes a result,
+  /// or an update of --state. Fails if the result is invalid or its topic would refuse it, unless
+  /// --on-bad skips the result. A result that a filter drops is no error.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer,
                                  const ResultOrigin& origin, Pass pass = Pass::kAdd);
-  /// Handles an --exec command that has printed nothing, which normally adds no result. But if the
-  /// command was given a tombstone as an empty value, and spool reads a single topic, this adds the
-  /// tombstone to the results.
+  /// Handles an --exec command that has printed nothing, which normally adds no result.
+  ///
+  /// The exception is a tombstone under --keep-metadata that the command saw only as an empty
+  /// value. It is added to the results, so that its key is deleted in the target too. With several
+  /// input topics it is dropped with a warning, because it might delete another topic's key.
   [[nodiscard]] Result<void> add_no_output(const ResultOrigin& origin, Pass pass);
   /// Adds a result that is `origin.original` with a new value, faster than add() would. Returns
   /// false, and adds nothing, if the line needs add(), as when the original has headers.
@@ -99,8 +101,9 @@ class ResultBuilder {
   [[nodiscard]] Result<void> send(TopicProducer& topic, PartitionId partition,
                                   const ProducerRecord& record);
 
-  /// Returns whether the runner must collect the keys of this input partition for
-  /// ResultOrigin::keys. It must if results can have keys, and those may affect their partition.
+  /// Returns whether the runner must collect the keys of the input partition `id` in
+  /// ResultOrigin::keys. They are needed if a result's partition may depend on whether its key
+  /// occurred in the input.
   [[nodiscard]] bool needs_keys(int id);
   /// Warns once if the input record may not survive being passed as text: a delimiter in it may
   /// split it, or a null may come back as an empty string. `among_others` says that the same
@@ -117,8 +120,9 @@ class ResultBuilder {
     std::int64_t dropped = 0;  ///< Input records for which --jq gave no result.
   };
   Tally added;
-  /// Leaves out a bad result of the record at `offset`. It passes `why` to RunnerOptions::on_skip,
-  /// which must be set, and which counts the result as skipped at once.
+  /// Leaves out a bad result of the record at `offset`, for --on-bad skip. It calls
+  /// RunnerOptions::on_skip with the reason `why`, so that callback must be set. The result counts
+  /// as skipped at once, not only at the commit.
   [[nodiscard]] Result<void> skip(Offset offset, Error why);
 
  private:

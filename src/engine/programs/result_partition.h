@@ -35,7 +35,8 @@ struct ResultRoute {
   };
   TopicProducer* topic = nullptr;
   Copies copies = Copies::kAreHashed;
-  /// If false, as in a replay, rule 5 makes every result without a key follow its input.
+  /// The partitioner may place a result without a key. This is false in a replay, where such a
+  /// result follows its input (rule 5).
   bool spreads = true;
 };
 
@@ -58,13 +59,14 @@ struct PartitioningFacts {
                                                           const PartitioningFacts& result);
 
 /// Advises the user of produce that records stay in the partition that they name, although
-/// --key-from has changed their keys. It is silent if the topic has one partition, or if an option
-/// such as --partitioner overrides the named partitions.
+/// --key-from has changed their keys. `advice` prints the message. Nothing is printed if the topic
+/// has one partition, or if an option such as --partitioner overrides the named partitions.
 void advise_of_named_partitions(const TopicProducer& topic, const JobAdvice& advice);
 
 /// Remembers the partitions and keys of the records that one run of the program has read, as with
 /// --batch or --pipe. A result of such a run cannot be traced to one record, so its key is looked
-/// up here. Only hashes of the first kKeysMax keys are kept, and later keys count as changed.
+/// up here. Only hashes of the first kKeysMax keys are kept. A result with a later key is treated
+/// as if the program had made up that key.
 class InputKeys {
  public:
   static constexpr std::size_t kKeysMax = 750'000;
@@ -80,6 +82,7 @@ class InputKeys {
   /// - the run's only partition.
   [[nodiscard]] PartitioningFacts facts_for(const std::optional<std::string_view>& key,
                                             std::optional<PartitionId> named) const;
+  /// Returns whether kKeysMax is reached, so that further keys are not remembered.
   [[nodiscard]] bool overflowed() const { return used_ >= kKeysMax; }
   [[nodiscard]] bool has_several_partitions() const { return partitions_.size() > 1; }
   [[nodiscard]] std::size_t bytes() const { return slots_.size() * sizeof(std::uint64_t); }

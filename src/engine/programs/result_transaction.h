@@ -26,8 +26,11 @@ namespace spool {
 /// - Call commit_if_due() regularly, or commit() to commit at once.
 ///
 /// A record is staged from complete() until its commit. Without --to there are no results to store,
-/// so complete() passes the position on to the output at once, unless a dead letter waits. One
-/// thread uses the class.
+/// so complete() counts the record as done at once, unless a dead letter has to be committed first.
+///
+/// While accepts() is false, add nothing, but keep calling commit_if_due() to repeat the commit. An
+/// error of commit() is final. An `id` identifies an input partition for one assignment. One thread
+/// uses the class.
 class ResultTransaction {
  public:
   explicit ResultTransaction(RunnerContext& context)
@@ -74,13 +77,15 @@ class ResultTransaction {
   bool remember_refusal(const TopicPartition& at, Offset offset, const std::string& why) {
     return refusals_.try_emplace({at, offset}, why).second;
   }
-  /// Returns the reason that remember_refusal() has for the record, if any.
+  /// Returns why the record's result was refused, or nullopt unless remember_refusal() has marked
+  /// it.
   [[nodiscard]] std::optional<Failure> refusal(const InputRecord& record) const;
   /// Returns the most records that a transaction should have during that search, or nullopt if
   /// there is no search. Each refusal halves the limit.
   [[nodiscard]] std::optional<std::int64_t> bisect_limit() const { return bisect_limit_; }
 
-  /// Returns whether the added bytes and `more` reach what one commit can send before it times out.
+  /// Returns whether the results so far, plus `more` bytes, are as much as one commit can send
+  /// before it times out.
   [[nodiscard]] bool reaches_commit_size(std::size_t more = 0) const {
     return records.added.bytes + more >= bytes_max_;
   }
@@ -96,7 +101,8 @@ class ResultTransaction {
   [[nodiscard]] bool empty() const { return staged_.empty(); }
   [[nodiscard]] std::int64_t staged_records() const { return staged_records_; }
 
-  /// Tells the CommitPolicy that records are being processed, or that their results wait.
+  /// Tells the CommitPolicy, which times the commits, that records are being processed, or that
+  /// their results wait.
   void on_work() {
     policy_.on_input(context_.latest_input);
     policy_.on_work(steady_ms());
@@ -107,6 +113,7 @@ class ResultTransaction {
   [[nodiscard]] std::int64_t commit_wait_ms(bool caught_up) const;
   /// Returns whether there is something to commit, which waits only for its time.
   [[nodiscard]] bool lingers() const { return !empty() && accepts(); }
+  /// Calls commit() if something is staged and commit_wait_ms() is 0.
   [[nodiscard]] Result<void> commit_if_due(bool caught_up);
   /// Limits `wait` to the time when commit_if_due() should be called next.
   void prepare_wait(WaitSet& wait, bool caught_up) const;
@@ -122,9 +129,8 @@ class ResultTransaction {
   /// false if the output cannot do that now.
   [[nodiscard]] bool send_ahead();
   [[nodiscard]] bool sent_ahead() const { return state_ == State::kSentAhead; }
-  /// Commits what was sent ahead, and returns true. On false or an error, that commit has not
-  /// succeeded. The results added since send_ahead() are then dropped, so the caller must read
-  /// their records again.
+  /// Commits what was sent ahead. Returns true if that has succeeded. On false or an error, the
+  /// results added since send_ahead() are dropped, so the caller must read their records again.
   [[nodiscard]] Result<bool> commit_ahead();
   /// Drops what was added or staged, except what was sent ahead. It requires accepts().
   void discard();

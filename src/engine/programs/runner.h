@@ -6,7 +6,8 @@
 /// The caller, which is RunnerSink for consume and ProgramDriver otherwise, hands records over and
 /// polls. The runner commits the results to a ProgramOutput together with the positions of their
 /// input, so a record is either committed with all its results or read again. A run is one
-/// execution of the user's command. An `id` names an input partition, as in ProgramInput.
+/// execution of the user's command. An `id` is the number of an input partition. In consume, a
+/// partition gets a new id each time that it is assigned.
 
 #include <functional>
 #include <memory>
@@ -34,8 +35,10 @@ class ExternalOffsets;
 
 /// Describes the program, the text that it reads, and how its output becomes records.
 struct RunnerOptions {
-  GroupOptions options;  ///< The program's options, such as -j and --batch.
-  bool follows = false;  ///< The command waits for new input, as with -f.
+  /// The program's options, such as --batch and -j (parallel jobs).
+  GroupOptions options;
+  /// spool waits for new input, as with --follow.
+  bool follows = false;
   bool is_live = false;  ///< The input may pause for long: it is followed, or is standard input.
   /// A run of --pipe ends once no more input is waiting, or at a size limit. If false, the run
   /// lasts until the end of the input.
@@ -44,7 +47,7 @@ struct RunnerOptions {
   bool rerun_repeats = false;
   /// Running produce again would begin with the failed record, and give it the same offset.
   bool rerun_keeps_offsets = false;
-  /// --on-bad is given, so a hint must say that --dead-letter replaces it.
+  /// --on-bad is given, so a hint that suggests --dead-letter must add "in place of --on-bad".
   bool has_on_bad = false;
   /// consume has a filter, such as --where, which counts and reports each record just before the
   /// runner gets it. The runner must then process records at once, so --jq uses no thread pool.
@@ -60,8 +63,8 @@ struct RunnerOptions {
   /// With --csv, returns the header line that precedes the records of each run. It is known only
   /// once a record has been formatted.
   std::function<std::string()> heading = {};
-  /// Returns whether the record's text is empty. --stream must refuse such a record, because it
-  /// could not come back as an answer.
+  /// Returns whether the record's text is empty. --stream, whose command prints one answer for each
+  /// record, must refuse such a record: its text could not come back as an answer.
   std::function<bool(const InputRecord&)> is_blank = {};
   /// This is the hint for a record that contains the delimiter.
   std::string_view framing_advice =
@@ -90,7 +93,8 @@ struct RunnerOptions {
   std::function<std::string_view(Offset)> file_name = {};
   /// Observes each result after `shaper` has changed it.
   std::function<void(const ProducerRecord&)> on_shaped = {};
-  /// Counts a bad record or result that the BadRecordPolicy skips. An error stops the runner.
+  /// Counts a bad record or result that is skipped, as with --on-bad skip. An error stops the
+  /// runner.
   std::function<Result<void>(Offset, Error)> on_skip = {};
   /// Holds the separator and header of a command's CSV output, so that a later run which prints no
   /// header can be parsed.
@@ -111,12 +115,13 @@ struct RunnerOptions {
   /// Announces that the results of the records [from, to) may lack some of their data, so that
   /// --after must keep the input file.
   std::function<void(KeepReason, Offset from, Offset to)> on_keep_reason = {};
-  /// Returns the tally of the fields that --jq has found or missed in the record's file, or null.
-  /// The tally reveals a file that gives only nulls because a field is absent.
+  /// Returns the tally of the fields that --jq has found or missed in the record's file, or null if
+  /// none is kept. The tally reveals a file that gives only nulls because a field is absent.
   std::function<FieldEvidence*(Offset)> evidence = {};
 };
 
-/// Sets `out.encoder` if results are stored with a value schema. Contacts the registry, so that a
+/// Sets `out.encoder` if results are stored with a value schema. `json_records` says that the
+/// program prints whole records as JSON (-J), not just values. Contacts the registry, so that a
 /// missing subject fails before any command runs.
 [[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,
                                                bool json_records, const Reporter& reporter,
@@ -158,11 +163,12 @@ struct RunnerContext {
                                         const std::string& place, const std::string& why);
   /// Warns if a stage of a shell pipeline has failed and the shell has hidden that, as it does for
   /// `a` in `a | b`. --pipe warns each time. --exec warns once for a command that succeeded, and
-  /// once for one that failed. `first` is the run's first record.
+  /// once for one that failed. `at` and `first` give the run's first record.
   void report_ignored_failure(const CommandEnd& end, const TopicPartition& at, Offset first);
 
-  /// Reports that the run that began at `first` has succeeded without reading all its input. The
-  /// unread records count as processed. Fails under --strict, unless the command is head(1).
+  /// Reports that the run that began at `first` has succeeded without reading all its input. `what`
+  /// is the start of the message. The unread records count as processed. Fails under --strict,
+  /// unless the command is head(1).
   [[nodiscard]] Result<void> skip_unread(const std::string& what, const TopicPartition& at,
                                          Offset first) const;
 
@@ -180,7 +186,8 @@ struct RunnerContext {
   [[nodiscard]] bool stdout_closed() const {
     return delivery != nullptr && delivery->reader_gone();
   }
-  /// Returns whether a command may now fail through no fault of its records.
+  /// Returns whether spool has got a signal or has lost its standard output. A command that fails
+  /// then says nothing about its records.
   [[nodiscard]] bool stopping() const { return pending_signal() != 0 || stdout_closed(); }
 };
 
@@ -206,8 +213,9 @@ class Runner {
   /// Adds a record that bypasses the program, and is dead-lettered in input order. It requires
   /// --dead-letter, so it is never called for --pipe without --batch.
   virtual void reject(const InputRecord& /*record*/, const Failure& /*why*/) { CHECK(false); }
-  /// Returns how many records may be added, singly or in blocks, without calling accepts() again. 0
-  /// means that blocks are not allowed. Call it only once accepts() is true.
+  /// Returns how many records may be added, singly or in blocks, without calling accepts() again.
+  /// After 0, use accept() for the next record, not accept_lines(). Call it only once accepts() is
+  /// true.
   [[nodiscard]] virtual std::int64_t lines_wanted(int /*id*/) const { return 0; }
   /// Adds a block of at most lines_wanted() records.
   virtual void accept_lines(const InputLines& /*lines*/) { CHECK(false); }
@@ -230,7 +238,8 @@ class Runner {
   /// Returns whether all work is done and waits for a timed commit, so that reading the next record
   /// at once would gain nothing.
   [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
-  /// Returns how many records have finished their jobs, but do not count as processed yet.
+  /// Returns how many records have finished their jobs but do not count as processed yet, as when
+  /// they wait for an earlier parallel job.
   [[nodiscard]] virtual std::int64_t finished_ahead() const { return 0; }
 
   /// Starts commands, collects their results, and commits if that is due. After an error, the
@@ -238,8 +247,8 @@ class Runner {
   [[nodiscard]] virtual Result<void> poll() = 0;
   /// Adds the descriptors and the timeout after which poll() has more to do.
   virtual void prepare_wait(WaitSet& wait) = 0;
-  /// Waits for the work that can still be completed, and commits it. `clean` says that the caller
-  /// has met no error.
+  /// Waits for the work that can still be completed, and commits it. Pass false for `clean` if the
+  /// caller has met an error; the runner may then give up unfinished work.
   [[nodiscard]] virtual Result<void> finish(bool clean) = 0;
 };
 

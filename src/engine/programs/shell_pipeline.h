@@ -8,8 +8,8 @@
 /// - --pipe runs in bash, and uses reporting() and statuses_in(). A failed stage of a lone pipeline
 ///   fails the run. In any other command, a failed stage of the last pipeline is only a warning.
 /// - --exec runs in sh, and uses wrapping() and wrapped_statuses_in(). A failed stage is only a
-///   warning. Status 1 is often an answer, as in `diff | wc -l`. So --exec warns of status 1 only
-///   for a lone pipeline that printed nothing although its results are to be stored.
+///   warning. Status 1 is often harmless, as in `diff | wc -l`, so it normally gets no warning. It
+///   gets one if a lone pipeline has printed nothing for the target topic.
 ///
 /// SIGPIPE in a stage before the last does not count as a failure, nor does status 1 of a grep.
 
@@ -42,8 +42,9 @@ struct ShellPipeline {
   std::vector<Stage> stages;
   bool is_lone = false;   ///< The last pipeline is the whole command.
   bool pipefail = false;  ///< The command turns pipefail on for the last pipeline.
-  /// The position of the && or || before the last pipeline, if an earlier pipe exists; else npos.
-  /// In `a | b && c | d`, `c | d` may never run, and PIPESTATUS then describes `a | b`.
+  /// In `a | b && c | d`, the position of the && (or ||). reporting() needs it, because `c | d` may
+  /// never run, and bash's PIPESTATUS then describes `a | b`. It is npos unless the last pipeline
+  /// has both such a condition and an earlier pipe.
   std::size_t condition_at = std::string::npos;
   bool has_unchecked_pipe = false;  ///< A pipe outside `stages` runs without pipefail.
   /// This is the name of the first program, without its folder. Builtins such as `set` and `cd` do
@@ -67,17 +68,19 @@ struct ShellPipeline {
   [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
 
   // After a run, call decide_status() for a lone pipeline of --pipe, and otherwise explain().
+  // `statuses` is the parsed report, and `end` is the description of the run that they complete.
   // `left_input` says that the command has not read all its input. Status 1 of a first stage such
   // as `grep x >file` then counts as a failure, because the redirection may have failed.
 
   /// Adds hints to `end`, and describes there the first failed stage that the shell has hidden.
-  /// `end.status` must hold the shell's status, and is not changed. A stage with status 1 is put in
-  /// `end.ignored_failure` only if `reports_1` is set.
+  /// `end.status` must hold the shell's status, and is not changed. `reports_1` says that a stage's
+  /// status 1 is worth a warning too, and so belongs in `end.ignored_failure`.
   void explain(std::span<const int> statuses, bool left_input, bool reports_1,
                CommandEnd& end) const;
   /// Sets the status, the stage and the hints of `end` from the first failed stage. A failed stage
-  /// whose status is in `preferred` takes priority. If no stage has failed, the status is 0.
-  /// Requires one status for each stage.
+  /// whose status is in `preferred` takes priority, such as 127 for a missing program, which makes
+  /// its neighbours fail too. If no stage has failed, the status is 0. Requires one status for each
+  /// stage.
   void decide_status(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
                      CommandEnd& end) const;
 };

@@ -7,12 +7,15 @@
 
 namespace spool {
 
-/// Returns the change to the copy's configs:
-/// - retention.ms, retention.bytes, delete.retention.ms and min.compaction.lag.ms are raised to the
-///   source's values. None is lowered, because a copy may be meant to keep more. A source without
-///   its own retention.ms counts as unlimited.
+/// Returns the change to the copy's configs. No limit is lowered, because a copy may be meant to
+/// keep more.
+/// - retention.bytes, delete.retention.ms and min.compaction.lag.ms rise to the source's values.
+/// - retention.ms rises too, but only if the copy sets it explicitly. A source that does not set it
+///   counts as unlimited, because its brokers' default is unknown.
 /// - max.compaction.lag.ms is removed if it is below the source's min.compaction.lag.ms.
-/// - cleanup.policy becomes the source's if only the copy compacts, or only the copy deletes.
+/// - cleanup.policy is made to follow the source's in two cases. One is that the copy compacts and
+///   the source does not. The other is that the copy deletes and the source does not, and the copy
+///   has a finite retention.bytes or an explicit, finite retention.ms.
 [[nodiscard]] TopicChange lifted_limits(const TopicConfig& source, const TopicConfig& copy);
 
 }  // namespace spool

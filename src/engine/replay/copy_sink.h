@@ -3,8 +3,10 @@
 /// it. Each record goes to the producer with its origin. A rerun with --resume uses the origins to
 /// recognize the records that an interrupted run has stored in a directory.
 ///
-/// A record that is too large for the target, lacks a key that the target needs, or was refused by
-/// a broker in an earlier attempt goes to ReplayDeadLetters. Without --dead-letter it is an error.
+/// A record becomes a dead letter, or without --dead-letter an error, if:
+/// - it is too large for the target;
+/// - it lacks a key that the target needs; or
+/// - a broker refused it in an earlier attempt.
 
 #include "engine/programs/records/record_shaper.h"
 #include "engine/replay/replay_dead_letters.h"
@@ -30,11 +32,14 @@ class CopySink final : public ReplaySink {
     if (options.origin_headers) origin_headers_.emplace();
   }
 
-  /// Returns true if an interrupted run has got past the current record in the target's partition.
-  /// That run may have left the record out as bad. Even if the record is acceptable now, it can no
-  /// longer be stored in order, so it goes to reject() unless --resend-doubtful is given.
+  /// Returns false if the source's current record is still to be sent with accept(). Returns true
+  /// if an interrupted run has stored this record, or a later one, in the target's partition.
+  ///
+  /// That run may have left this record out as bad. Even if the record is acceptable now, it can no
+  /// longer be stored in order. It then goes to reject(), unless --resend-doubtful is given.
   Result<bool> skip_if_stored(ReplaySource& source) override;
-  /// Sends the current record as it was read, and ignores `decoded`. Never returns false.
+  /// Sends the current record with its original bytes. `decoded`, the record after schema decoding,
+  /// is ignored. Returns true or an error.
   Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
   /// Makes the current record a dead letter, or fails if the options do not allow that.
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override;

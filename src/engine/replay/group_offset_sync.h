@@ -4,8 +4,9 @@
 /// first translates each group's offset. In a verbatim copy the offsets stay the same. The callers
 /// are OffsetSyncStore and VerbatimRun.
 ///
-/// A group may already have an offset on the target. That offset is normally only raised, and never
-/// past unread records that the target had before the copy. It is lowered in three cases:
+/// A group may already have an offset on the target. That offset is normally only raised. It is
+/// left alone if the group has yet to read records that the target had before the copy. It may be
+/// lowered in three cases:
 /// - A replay committed it, rather than a consumer.
 /// - It is beyond the log end.
 /// - It is left from before this copy began.
@@ -27,9 +28,9 @@ namespace spool {
 /// This class is for one thread. It borrows the backends, the options and the file.
 class GroupOffsetSync {
  public:
-  /// Connects to both sides. `reading` holds the options of the replay's consumer, and `selects`
-  /// applies the replay's filters. `file` may be null; it remembers which advice the user was
-  /// given, so that a rerun does not repeat the advice.
+  /// Connects to the source (`from`) and the target (`to`). `reading` holds the options of the
+  /// replay's consumer. `selects` says whether a record passes the replay's filters. `file` is the
+  /// resume file, or null; it keeps a rerun from repeating advice that the user was given.
   [[nodiscard]] static Result<std::unique_ptr<GroupOffsetSync>> open(
       Backend& from, Backend& to, const ReplayOptions& options, const ConsumerOptions& reading,
       OffsetTranslator::Selects selects, ResumeFile* file);
@@ -37,8 +38,10 @@ class GroupOffsetSync {
   /// distinguish a replay's commits from a consumer's. The caller saves them between runs.
   using Notes = std::map<std::string, std::string>;
   /// Translates the source's `offsets`, commits the results on the target, and records them in
-  /// `notes`. An offset beyond CopiedPartition::done counts as `done`. An offset that is unchanged
-  /// since the last call is skipped. Returns whether anything was committed.
+  /// `notes`. Returns whether anything was committed.
+  ///
+  /// `copies` says how far each partition is copied, and no group is moved beyond that point. An
+  /// offset that is unchanged since the last call is skipped.
   ///
   /// A group with members on the target is reported and skipped, which is no error. Calls in the
   /// next 2 seconds skip that group too.

@@ -1,7 +1,8 @@
 #pragma once
 /// Tracks which target offsets hold which source offsets, so that `replay --groups` can translate a
 /// group's offset in this run or a later one. ReplayAttempt owns it, if records are copied without
-/// a program. It keeps OffsetRanges for each source partition.
+/// a program. For each source partition it keeps a list of ranges (OffsetRanges), such as "the
+/// source offsets [0, 100) were copied to [500, 540)".
 ///
 /// Each range names its filter, which is a checksum of the options that selected its records, such
 /// as --grep. Translating an offset inside a range may require counting the selected source records
@@ -35,11 +36,12 @@ class OffsetSyncStore {
   OffsetSyncStore(ResumeFile& file, ReplaySources& sources, const ReplayTargets& targets,
                   const ReplayOptions& options);
 
-  /// Marks the records that are reported from now on as selected by this run's filter. Those
-  /// reported earlier get the previous run's filter. Call it before sending the first record.
+  /// Ends the opening of the targets; call it before sending the first record. Records that are
+  /// reported as stored before this call are a killed run's, so their ranges get that run's filter.
+  /// Later ranges get this run's filter.
   void begin_copying() { is_opening_ = false; }
-  /// Reads the groups' offsets on the source, and commits their translations on the target.
-  /// Everything below ReplaySource::done must be in a durable checkpoint.
+  /// Reads the groups' offsets on the source, and commits their translations on the target. All
+  /// records that were sent must be in a durable checkpoint.
   ///
   /// A replay from a backup directory to a cluster is how a user restores topics. If such a topic's
   /// records get new offsets, this warns once, because a consumer that stores its offsets outside

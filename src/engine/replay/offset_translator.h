@@ -51,10 +51,12 @@ class OffsetTranslator {
     Offset offset;
     Kind kind = Kind::kExact;
   };
-  /// Translates the source's `offset`; `copy.ranges` must be set. `read` is the group's current
-  /// position in the target. From `read` on, the result skips neither the copy of a record at or
-  /// after `offset` nor a record of another writer. `known` is an earlier exact result, from which
-  /// counting can continue.
+  /// Translates a group's source `offset` in the partition `copy`, whose `ranges` must be set.
+  /// - `read` is the group's current offset in the target, or 0. Records below it count as read.
+  ///   Above it, the result skips only the copies of source records below `offset`, and never a
+  ///   record of another writer.
+  /// - `known` is an earlier exact result, if there is one. Counting continues from it to save
+  ///   time.
   ///
   /// Waits up to 5 seconds for the replay's last transaction to become visible in a target cluster.
   /// Returns Errc::kCancelled if a signal interrupts a count.

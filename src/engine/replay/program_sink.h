@@ -28,8 +28,9 @@ class ProgramSink final : public ReplaySink {
   /// Starts the driver, and tells it the target of each source and whether results keep their
   /// partition number. Starting may store results that an interrupted run has left.
   [[nodiscard]] Result<void> start();
-  /// Gives the record to the driver. A record that a broker refused in an earlier attempt becomes a
-  /// dead letter instead. Returns true or an error, such as the program's failure.
+  /// Gives the driver `decoded`, the source's current record after schema decoding. A record that a
+  /// broker refused in an earlier attempt becomes a dead letter instead. Returns true or an error,
+  /// such as the program's failure.
   Result<bool> accept(ReplaySource& source, const RecordView& decoded) override;
   /// Gives the bad record to the driver, which makes it a dead letter in input order.
   Result<void> reject(ReplaySource& source, const BadRecord& bad) override {

@@ -21,7 +21,8 @@ namespace spool {
 /// tools use -1.
 inline constexpr std::int32_t kProvisionalEpoch = -2;
 
-/// Returns the partition's log end offset without the provisional markers at its end.
+/// Returns the log end offset of a partition of the copy, without the provisional markers at its
+/// end. `view` gives the partition's current start and end offsets.
 [[nodiscard]] Result<Offset> end_of_copied(const LogEnv& env, const PartitionPlace& place,
                                            const PartitionView& view);
 /// Truncates the partition to `end`, the result of end_of_copied(), and keeps no copy of what is
@@ -29,12 +30,14 @@ inline constexpr std::int32_t kProvisionalEpoch = -2;
 [[nodiscard]] Result<void> remove_provisional_markers(const LogEnv& env, Appender& appender,
                                                       Offset end);
 
-/// This says how the source has ended the transactions that are open at some offset.
+/// This says how the source has ended the transactions that are open where the copy ends.
 struct TransactionOutcomes {
   /// This says by producer ID whether the transaction is committed. An undecided one is false or
   /// absent.
   std::map<std::int64_t, bool> committed;
-  bool complete = true;  ///< If false, a transaction that is absent may have been committed.
+  /// False if some transaction's state could not be found out. That transaction is absent from
+  /// `committed`, although the source may have committed it.
+  bool complete = true;
 };
 /// Finds out how the source has ended the `open` transactions, which must be at least one and all
 /// of one partition. Searches the source's log for their markers, starting at `from`. For those

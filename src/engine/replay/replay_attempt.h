@@ -45,9 +45,11 @@ class ReplayAttempt {
     std::vector<Error> errors;
     bool complete = false;  ///< All that was asked for is stored.
   };
-  /// Runs the attempt and closes the producer. After a read error or a signal, it still stores what
-  /// was read. If a broker refused a record and another attempt will deal with that, the outcome is
-  /// incomplete and has no errors. `printer` formats the records for a program.
+  /// Runs the attempt and closes the producer. `printer` formats the records for a program.
+  /// - After a read error or a signal, it still stores what was read.
+  /// - After an error while opening, it saves no last checkpoint.
+  /// - If a broker refused a record and there is a resume file, the next attempt normally deals
+  ///   with that record. The outcome is then incomplete and has no errors.
   [[nodiscard]] Outcome run(const Printer& printer);
 
  private:

@@ -32,8 +32,8 @@ class ReplayDeadLetters {
         options_(options),
         counters_(counters) {}
 
-  /// Opens or creates the dead-letter topic, and makes each checkpoint store the held dead letters
-  /// first. Without --dead-letter it opens nothing.
+  /// Opens or creates the dead-letter topic in the directory or cluster of `from`. From then on,
+  /// each checkpoint stores the held dead letters first. Without --dead-letter it opens nothing.
   [[nodiscard]] Result<void> open(const SourceTopics& from, const EngineContext& engine);
   /// This and topic() return null without --dead-letter.
   [[nodiscard]] Producer* producer() const { return producer_.get(); }
@@ -47,8 +47,10 @@ class ReplayDeadLetters {
     return found == restarts_.refusals.end() ? nullptr : &found->second;
   }
   /// Holds the source's current record as a dead letter, unless an earlier attempt has stored that
-  /// dead letter. Saves a checkpoint at once if a broker refused the record, or if 4 MiB are held.
-  /// Returns the record's error instead if the options do not allow a dead letter for `bad.fault`.
+  /// dead letter. `bad` says what is wrong with the record. If the options allow no dead letter for
+  /// that kind of fault, add() fails with the record's error.
+  ///
+  /// Saves a checkpoint at once if a broker refused the record, or if 4 MiB are held.
   [[nodiscard]] Result<void> add(ReplaySource& source, const BadRecord& bad);
   /// Returns whether storing dead letters has failed, after which every checkpoint fails.
   [[nodiscard]] bool failed() const { return !status_; }

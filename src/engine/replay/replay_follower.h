@@ -29,19 +29,24 @@ class ReplayFollower {
   /// This commits the offsets of --groups, and is unset without that option. end_round() calls it
   /// at most once a second, when everything that was replayed is in a durable checkpoint.
   std::function<Result<void>()> move_groups;
-  /// If set, `move_groups` is put off until this returns true.
+  /// If set, `move_groups` is put off until this returns true. A verbatim copy uses it to wait
+  /// until it has read the groups' offsets.
   std::function<bool()> groups_ready;
+  /// Returns whether it is time for the next call of `move_groups`.
   [[nodiscard]] bool groups_due() const { return move_groups && steady_ms() >= next_groups_ms_; }
 
-  /// Reads the next record and returns its source, or null at the end of a round. The call after
-  /// that begins the next round. A deleted topic is an error, unless the replay can go on without
-  /// the topic. In that case the round ends, and end_round() returns false.
+  /// Reads the next record and returns its source, or null at the end of a round. The call after a
+  /// null begins the next round.
+  ///
+  /// A deleted topic is an error, unless --retry is given or only --include selected the topic. In
+  /// those cases the round ends, and end_round() returns false.
   [[nodiscard]] Result<PartitionReader*> next_in_turn();
   /// Does the work between two rounds. `caught_up` says that no record is waiting. Returns false if
   /// the attempt must end because topics or partitions have changed.
   [[nodiscard]] Result<bool> end_round(bool caught_up);
-  /// Waits for records, for the events in `set`, or for the next timed work. Returns false after a
-  /// signal, or if no record was replayed for the time of --timeout.
+  /// Waits for records, for the caller's events in `set`, or for the next timed work. Pass the same
+  /// `caught_up` as to end_round(). Returns true to go on with the next round. Returns false after
+  /// a signal, or if no record was replayed for the time of --timeout.
   [[nodiscard]] Result<bool> wait(bool caught_up, WaitSet set = {});
 
  private:

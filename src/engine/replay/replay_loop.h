@@ -15,9 +15,10 @@
 namespace spool {
 
 /// This class is for one thread, and borrows its arguments. The sources must be open. Call either
-/// run() or follow(), once. Both return true if all that was asked for is replayed, or --count is
-/// reached. Both return false after a signal or --timeout, if the output is closed, or if another
-/// attempt must follow. The caller saves the last checkpoint.
+/// run() or follow(), once, and then save the last checkpoint. Both methods return:
+/// - true if all that was asked for is replayed, or --count is reached;
+/// - false after a signal or --timeout, if the output is closed, or if topics or partitions have
+///   changed so that another attempt must follow.
 class ReplayLoop {
  public:
   ReplayLoop(ReplaySources& sources, RecordDecoder& decoder, ReplaySink& sink,

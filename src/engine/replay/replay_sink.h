@@ -13,9 +13,11 @@
 
 namespace spool {
 
-/// This class receives the selected records. Each call is about the current record of `source`.
-/// RecordCounters has already counted that record as read, and the sink must have its outcome
-/// counted, for example as written. An error ends the attempt.
+/// This class receives the records that pass the filters. Each call is about the current record of
+/// `source`. An error ends the attempt.
+///
+/// The loop has counted the record as read in RecordCounters. The sink is responsible for counting
+/// what becomes of the record, for example that it is written.
 class ReplaySink {
  public:
   virtual ~ReplaySink() = default;
@@ -41,9 +43,11 @@ class ReplayFlusher {
   [[nodiscard]] virtual Result<bool> flush() = 0;
   /// Does what is due, such as a checkpoint. `caught_up` says that no record is ready to be sent.
   [[nodiscard]] virtual Result<bool> poll(bool caught_up) = 0;
-  /// Adds the events and the deadline after which poll() should be called.
+  /// Adds to `wait` the events and the deadline after which poll() should be called. `caught_up` is
+  /// as in poll().
   virtual void prepare_wait(WaitSet& wait, bool caught_up) = 0;
-  /// Returns whether this attempt must end so that another can begin. It is asked between records.
+  /// Returns whether this attempt must end so that another can begin, as when a target has gained
+  /// partitions. The loop asks between records.
   [[nodiscard]] virtual bool must_reopen() { return false; }
 };
 

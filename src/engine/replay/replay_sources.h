@@ -100,19 +100,19 @@ class ReplaySources {
                 ProgressMeter& meter)
       : from_(from), consumer_(*from.consumer), options_(options), tally_(tally), meter_(meter) {}
 
-  /// Creates the sources and finds the start of each. The start is the position saved in `file`, or
-  /// else the position that the options give. A partition that has appeared since a replay with
-  /// --follow first ran is read from its beginning.
+  /// Creates the sources and finds the start of each. The start is the position saved in the resume
+  /// `file`, which may be null, or else the position that the options give. A partition that has
+  /// appeared since a replay with --follow first ran is read from its beginning.
   ///
   /// Fails if the file was saved with another time range of --during. Also fails if a source has
   /// lost records that were copied, unless --resend-doubtful or --skip-doubtful says what to do.
   ///
-  /// `file` may be null. ReplaySource::number is then set only if `numbered` is true. Pass false
-  /// for a target directory, which would write separate batches for each number.
+  /// `numbered` says whether to set ReplaySource::number even without a file. Pass false for a
+  /// target directory, which would write separate batches for each number.
   [[nodiscard]] Result<void> open(ResumeFile* file, bool numbered);
-  /// Notes in the resume file that open() has dealt with the source's restores from a backup, so
-  /// that later runs ignore those restores. Call it once the start positions are saved. Returns
-  /// true if any restore was new to the file, which then needs another checkpoint.
+  /// Notes in the resume file which restores of the source from a backup open() has checked for
+  /// lost records, so that later runs do not check them again. Call it once the start positions are
+  /// saved. Returns true if any restore was new to the file, which then needs another checkpoint.
   [[nodiscard]] bool remember_restores_seen();
 
   [[nodiscard]] auto begin() { return sources_.begin(); }
@@ -139,6 +139,7 @@ class ReplaySources {
   }
   /// Returns whether a checkpoint would save anything new.
   [[nodiscard]] bool changed() const { return changed_; }
+  /// Makes changed() true, for a caller that has changed the resume file's notes.
   void set_changed() { changed_ = true; }
   /// Syncs a source directory up to each ReplaySource::done. Otherwise a power failure could remove
   /// copied records, and new records with their offsets would be skipped. Does nothing for a
@@ -153,12 +154,13 @@ class ReplaySources {
   [[nodiscard]] Result<void> load_ends();
   /// Sets SourceTopics::outdated if topics were added, deleted or restored. Call it with --follow.
   [[nodiscard]] Result<void> check_for_changes();
-  /// Handles the deletion of a source topic. The replay can go on with --retry, or with --follow if
-  /// only --include selected the topic. This then reports the unread records as lost, and sets
-  /// SourceTopics::outdated. Otherwise it fails.
+  /// Handles the deletion of a source topic. Fails unless the replay can go on without the topic:
+  /// with --retry, or with --follow if only --include selected the topic. In those cases it reports
+  /// the unread records as lost, and sets SourceTopics::outdated.
   [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
 
   [[nodiscard]] bool shows_progress() const { return meter_.enabled(); }
+  /// Updates the progress meter. `bytes` is the total that the replay has written.
   void show_progress(std::int64_t bytes);
   /// Estimates the time from the oldest to the newest record, from a few records at both ends of
   /// each range. It ignores read errors.
@@ -195,10 +197,11 @@ class ReplaySources {
   bool sync_failed_ = false;
 };
 
-/// Compares a new replay with the job that saved another resume file, to detect a duplicate job.
-/// `topics` and `identity` (ResumeOptions::identity) describe the new replay. Returns:
-/// - kOtherInput if that job has stored nothing, or has read none of the topics.
-/// - kSameOptions if it selected records with the same options, or is too old to have saved them.
+/// Compares a new replay with the job whose resume file holds `saved`, to detect a duplicate job.
+/// `topics` are the new replay's sources, and `identity` stands for its options. Returns:
+/// - kOtherInput if the saved job has stored nothing, or has read none of the topics.
+/// - kSameOptions if the saved job selected records with the same options, or comes from a release
+///   that did not save them.
 /// - kSameInput otherwise.
 [[nodiscard]] JobOverlap overlap_of_replay(const std::vector<TopicInfo>& topics,
                                            const std::vector<SavedFact>& identity,

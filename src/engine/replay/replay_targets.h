@@ -32,10 +32,10 @@ class ReplayTargets {
         engine_(engine) {}
 
   /// Finds or creates each target, and sets ReplaySource::target and ReplaySource::rule. If records
-  /// have kept their partition numbers so far, and a source has gained partitions, they are added
-  /// to the target too. Fails with Errc::kNotFound if a record must keep a partition that the
-  /// target lacks. Fails with Errc::kUsage if --groups is given and records would be assigned by
-  /// hash.
+  /// have kept their partition numbers so far, a target gains the partitions that its source has
+  /// gained. Fails with:
+  /// - Errc::kNotFound if a record must keep a partition number that the target lacks;
+  /// - Errc::kUsage if --groups is given and records would be assigned by hash.
   [[nodiscard]] Result<void> open();
   /// Opens the partitions of a target directory before a replay that keeps the records' timing
   /// (--speed), so that the syncs of opening do not delay the first records. Does nothing if there
@@ -45,10 +45,10 @@ class ReplayTargets {
   /// all that `source` keeps. Returns the updated topic. Call it before appending, because an
   /// append applies the copy's retention.
   [[nodiscard]] Result<TopicInfo> lift_limits(const TopicInfo& source, TopicInfo copy);
-  /// Checks whether a target has gained partitions that only a new attempt can use. If so, it sets
-  /// SourceTopics::outdated and returns true. Call it between records. It always returns false:
-  /// - Without a resume file. This attempt then starts hashing to the new partitions itself.
-  /// - For --pipe without --follow, because one run of the user's command must get all records.
+  /// Returns true, and sets SourceTopics::outdated, if a target has gained partitions that only a
+  /// new attempt can use. Call it between records. In two cases it always returns false:
+  /// - There is no resume file. This attempt then starts hashing to the new partitions itself.
+  /// - --pipe is given without --follow, so one run of the user's command must get all records.
   [[nodiscard]] bool must_reopen();
 
   [[nodiscard]] Backend& backend() const { return backend_; }
@@ -57,6 +57,7 @@ class ReplayTargets {
   [[nodiscard]] std::size_t size() const { return rules_.size(); }
   /// Returns whether several source topics go into one target.
   [[nodiscard]] bool merges_topics() const { return rules_.size() < topics_.size(); }
+  /// Returns whether any target assigns records by the hash of their keys.
   [[nodiscard]] bool repartitions() const {
     return std::ranges::any_of(rules_, [](const auto& rule) { return !rule.second.keep; });
   }

@@ -14,12 +14,14 @@ namespace spool {
 /// Returns the sum of the topic's log end offsets, or 0 if the topic does not exist.
 [[nodiscard]] Result<std::uint64_t> dead_letters_end(Backend& source, const std::string& topic);
 
-/// Checks for lost or repeated dead letters if either side was restored, by comparing
-/// dead_letters_end() with the value in the resume file. `topic` is the value of --dead-letter.
-/// Returns whether the replay must start over.
+/// Checks for lost or repeated dead letters, by comparing dead_letters_end() with the value in the
+/// resume `file`. `topic` is the value of --dead-letter, if that is given. `is_source_restored`
+/// says that the source was restored since the last run; a restore of the target is known from
+/// `file`. Returns true if the replay must copy everything again.
 ///
-/// If dead letters will be repeated, it warns and returns false. If some were lost, it returns true
-/// with --resend-doubtful, returns false with --skip-doubtful, and otherwise fails.
+/// - If only the target was restored, it warns of dead letters that will repeat, and returns false.
+/// - If the restored source has lost dead letters, it fails unless the user has chosen what to do.
+///   --resend-doubtful gives true, and --skip-doubtful gives false.
 [[nodiscard]] Result<bool> check_dead_letters(ResumeFile& file, Backend& source,
                                               const std::optional<std::string>& topic,
                                               bool is_source_restored);

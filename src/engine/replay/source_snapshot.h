@@ -35,10 +35,12 @@ struct SourceSnapshot {
 [[nodiscard]] std::vector<std::string> moved_groups(const GroupOffsets& before,
                                                     const GroupOffsets& after);
 
-/// Reads a snapshot of the partitions of `fetchers`, and refreshes the fetchers' offsets. An exact
-/// snapshot needs the source's `directory`, which may be null, and which must not belong to a
-/// cluster. With such a directory, the function pauses the writers and tries for up to a second. If
-/// no try is exact, it returns an inexact snapshot.
+/// Reads a snapshot of `groups` and of the partitions of `fetchers`, and refreshes the fetchers'
+/// offsets. `directory` is the source's log directory, or null if there is none.
+///
+/// The snapshot can be exact only for a directory that is not part of a cluster. The function then
+/// pauses the directory's writers, and tries for up to a second before it settles for an inexact
+/// one.
 [[nodiscard]] Result<SourceSnapshot> read_source_snapshot(Admin& admin,
                                                           const std::vector<std::string>& groups,
                                                           Consumer& consumer,

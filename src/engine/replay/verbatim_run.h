@@ -6,14 +6,16 @@
 /// rounds repeat. Otherwise one round is normally enough. But compaction may meanwhile remove a
 /// record whose newer value lies beyond that end, and then up to three more rounds follow.
 ///
-/// An error in one of several topics leaves only that topic out (SourceTopics::refused). If the
-/// source has deleted records before they were copied, the copy continues after that gap only if it
-/// has the source's topic ID.
+/// An error in one of several topics leaves only that topic out (SourceTopics::refused). The source
+/// may have deleted records before they were copied. The copy continues after such a gap only if
+/// the copy has the same topic ID as the source.
 ///
-/// With --groups, a SourceSnapshot holds the groups' offsets and the log ends of that moment. A
-/// group's offsets are committed only once the copy has the output that the group wrote for the
-/// records below them. Transactions that are open at the end of the copy get provisional markers,
-/// which the next run removes.
+/// With --groups, a snapshot holds the groups' offsets and the source's log ends at one moment. A
+/// group's application may write output to other copied topics. So the group's offsets are
+/// committed only once the copy has the output for all records below those offsets.
+///
+/// With --groups, transactions that are open at the end of the copy are also ended, so that
+/// consumers can read past them. The next run removes these provisional markers.
 
 #include <optional>
 #include <vector>
@@ -34,15 +36,16 @@ class VerbatimRun {
   VerbatimRun(ReplaySources& sources, ReplayTargets& targets, ReplayCheckpoints& checkpoints,
               GroupOffsetSync* groups, const ReplayOptions& options, RecordCounters& counters);
 
-  /// Runs the rounds, and returns whether all is copied. Returns false after a signal, and always
-  /// with --follow.
+  /// Runs the rounds. Returns true if everything is copied. Returns false after a signal, and
+  /// always with --follow, where `follower` does the work and the waiting between rounds.
   [[nodiscard]] Result<bool> run(ReplayFollower& follower);
   /// Returns whether a snapshot is waiting for move_groups().
   [[nodiscard]] bool has_offsets() const { return snapshot_.has_value(); }
-  /// Commits the snapshot's offsets in the copy. Everything below ReplaySource::done must be in a
-  /// durable checkpoint. A group whose output may be missing from the copy is left out with a
-  /// warning. With --follow, nothing is committed while the copy has an open transaction that began
-  /// before the snapshot's log ends. The snapshot is then kept for a later call.
+  /// Commits the snapshot's offsets in the copy. All that was copied must be in a durable
+  /// checkpoint. A group whose output may be missing from the copy is left out with a warning.
+  ///
+  /// With --follow, it commits nothing while the copy has an open transaction that began before the
+  /// snapshot. It then keeps the snapshot for a later call.
   [[nodiscard]] Result<void> move_groups();
 
  private:

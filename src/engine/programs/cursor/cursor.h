@@ -51,8 +51,9 @@ class CursorRun {
   /// as text and must still be compared as numbers.
   CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells);
 
-  /// Moves the cursor to the record's value, if it has one. Returns false if the record repeats a
-  /// saved tie, and so must be dropped. Sets `bad` if the query fails on the record.
+  /// Takes the next record, as `json`, and moves the cursor to its value at PATH if it has one.
+  /// Returns true for a new record. Returns false for a repeat of a saved tie, which must be
+  /// dropped. If the query fails on the record, sets `bad` to that error and leaves the cursor.
   ///
   /// Fails if:
   /// - the cursor moves to a lower number or an earlier ISO time (other text may come in any
@@ -61,22 +62,27 @@ class CursorRun {
   /// - no environment variable can hold the value; or
   /// - the saved ties were too many to keep, and this record comes before the cursor has moved.
   [[nodiscard]] Result<bool> admit(std::string_view json, std::optional<Error>& bad);
-  /// Does the same for malformed text, which cannot move the cursor but is a tie like any record.
+  /// Works like admit() for malformed text, which cannot move the cursor but is a tie like any
+  /// record.
   [[nodiscard]] Result<bool> admit_unparsed(std::string_view text);
-  /// Notes that the last admitted record has passed the filters.
+  /// Notes that the last admitted record has passed the filters. admit() needs this to detect a
+  /// repeated page whose cursor value comes only after its records.
   void on_selected() { selected_valueless_ = selected_valueless_ || records_with_value_ == 0; }
-  /// Notes that a record was skipped or dead-lettered, whether or not it was admitted.
+  /// Notes that a record was skipped or dead-lettered, whether or not it was admitted. Errors and
+  /// warnings then name bad records as a possible cause.
   void on_bad_record() { has_bad_ = true; }
 
-  /// Detects a wrong PATH: fails if the run has new records and none has that field. If an earlier
-  /// run has moved the cursor, PATH is known to work, so the check waits until the run `has_ended`.
+  /// Detects a wrong PATH: fails if the run has new records and none has that field. `has_ended`
+  /// says that the run's output is complete. If an earlier run has moved the cursor, PATH is known
+  /// to work, so the check passes until `has_ended` is true.
   [[nodiscard]] Result<void> check(bool has_ended) const;
   /// Warns if:
-  /// - the command seems to skip ties (once for the job, which the checkpoint in `file` remembers);
+  /// - records share values, but the command did not print the saved ties again, so it may skip
+  ///   records (the resume `file` remembers this warning, so that a job gets it once);
   /// - all records of the run were bad; or
   /// - the run seems to be a full page of saved ties, which the job cannot get past.
   ///
-  /// `paged` says that --paged is given.
+  /// The last two need `has_ended`, which is as in check(). `paged` says that --paged is given.
   void warn_before_commit(ResumeFile& file, bool has_ended, bool paged);
   /// Says which warnings of warn_after_commit() were given, so that a command gives each once.
   struct Warned {

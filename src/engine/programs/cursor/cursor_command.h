@@ -38,9 +38,11 @@ struct CursorOptions {
   std::optional<std::int64_t> linger_ms;
 };
 
-/// Starts the runs and commits their records. One object serves all attempts of produce, and keeps
-/// a finished run's output until it is committed. The next attempt must get the same output,
-/// because a broker's refusal names a record by its number. The class is not thread-safe.
+/// Starts the runs and commits their records. The class is not thread-safe.
+///
+/// One object serves all attempts of produce, and keeps a finished run's output until it is
+/// committed. The next attempt must get the same output, because a record that a broker has refused
+/// is remembered only by its position.
 class CursorCommand {
  public:
   /// Borrows `options` and the engine context. Held output is stored in `scratch_dir`.
@@ -57,7 +59,7 @@ class CursorCommand {
     const FramingOptions& framing;
     std::function<void()> begin_run;  ///< It is called before the output of each run.
     /// Sends the complete records in the buffer, and removes them. The first `old` bytes of the
-    /// buffer were there in the previous call.
+    /// buffer were there in the previous call. `eof` says that no more output follows.
     std::function<Result<void>(Buffer&, std::size_t old, bool eof)> parse;
     /// This is called after each commit, and after a run without new records. False ends the
     /// attempt.
@@ -66,10 +68,10 @@ class CursorCommand {
   /// Runs the command until the job is done, a signal comes, --timeout passes or the Downstream
   /// fails. Discards what is not committed by then.
   ///
-  /// A failed run is retried as with --exec. Once the retries are used up, load() fails with
-  /// Errc::kCancelled; with -f it warns and goes on instead. It fails with Errc::kInvalid if
-  /// CursorRun rejects the output, as when the cursor goes back. It fails with Errc::kConflict if
-  /// the saved cursor is from another PATH.
+  /// A failed run is retried as with --exec. load() fails with:
+  /// - Errc::kCancelled once the retries are used up (with --follow it warns and goes on instead);
+  /// - Errc::kInvalid if CursorRun rejects the output, as when the cursor goes back;
+  /// - Errc::kConflict if the saved cursor is from another PATH.
   [[nodiscard]] Result<void> load(const Sink& sink);
   /// Returns the state of the present run. Call it only from the Sink's callbacks.
   [[nodiscard]] CursorRun& current() { return *run_; }

@@ -15,10 +15,11 @@ namespace spool {
 /// All producers of a command share one, on one thread.
 class DryRun {
  public:
-  /// `stored` has the targets' schemas, with which encoded keys and values are decoded for
-  /// printing. Data that cannot be decoded is printed as a string, and so are the records of
-  /// `dead_letter_topic`. If `embeds_json` is set and there is no value schema, a JSON value is
-  /// printed as JSON: {"a":1} and not "{\"a\":1}".
+  /// Keys and values are decoded for printing with `stored`, the schemas of the target topics. Data
+  /// that cannot be decoded is printed as a string, and so are the records of `dead_letter_topic`.
+  ///
+  /// With `embeds_json` and no value schema, a JSON value is printed as JSON: {"a":1} and not
+  /// "{\"a\":1}".
   DryRun(schema::Serdes stored, std::optional<std::string> dead_letter_topic, bool embeds_json);
 
   /// Prints a record, which may stay buffered until flush(). print() and flush() return

@@ -27,13 +27,13 @@ namespace spool {
 /// before it runs a job, and keep() or leave_out() afterwards. Commits drop the jobs that they
 /// cover.
 ///
-/// An `id` is that of a partition's assignment. All methods are for the runner's thread, except for
-/// committed().
+/// An `id` names an input partition by the ID of its assignment. All methods are for the runner's
+/// thread, except for committed(), which the group calls after each commit.
 class FinishedJobCache final : private CommitObserver {
  public:
-  /// Returns the cache, or null unless a command runs for a group whose backend has a folder for
-  /// the files. The cache observes the group's assignments and commits, and must outlive the last
-  /// commit.
+  /// Returns the cache. Returns null if there is no group or no command, or if the backend has no
+  /// folder for the files. The cache observes the group's assignments and commits, and must outlive
+  /// the last commit.
   [[nodiscard]] static std::unique_ptr<FinishedJobCache> open(SinkContext& context,
                                                               ProgramOutput& output,
                                                               Backend& backend);
@@ -48,19 +48,21 @@ class FinishedJobCache final : private CommitObserver {
   /// happens if the new owner is on another machine.
   void poll() { report_handovers(false); }
 
-  /// Commits this process's token for those of the partitions that lack it. Returns false if it
-  /// must be called again later, as during a rebalance.
+  /// Commits this process's token for each partition in `ids` that lacks it, so that the next owner
+  /// will trust the partition's file. Returns true once that is done. Returns false if it must be
+  /// called again later, as during a rebalance.
   [[nodiscard]] Result<bool> enter(const std::set<int>& ids);
   /// Returns whether records that are still to be delivered may belong to an inherited job. The
   /// runner must then take records singly, not in blocks.
   [[nodiscard]] bool expects_records(int id);
   /// Returns whether the partition's next record comes before the end of the last inherited job. An
-  /// earlier run has then got past that record, so running it counts as a retry.
+  /// earlier run has then got past that record, so running it counts as a retry. Use it before the
+  /// record is in a job, and precedes_finished() afterwards.
   [[nodiscard]] bool next_precedes_finished(int id);
   /// Returns whether the job begins before the end of the last inherited job, and so is a retry.
   [[nodiscard]] bool precedes_finished(const ExecJob& job);
-  /// Returns whether the record at `offset` must not join this job, so that batches end where they
-  /// did in the earlier run.
+  /// Returns whether `job` must end before the record at `offset`. A job of --batch must have the
+  /// same records as in the earlier run, or its output cannot be reused.
   [[nodiscard]] bool ends_before(const ExecJob& job, Offset offset);
 
   // The next four concern the records that the job is running now, which may be only a part of a
@@ -69,8 +71,9 @@ class FinishedJobCache final : private CommitObserver {
   /// Returns a finished Process that holds the inherited output, or null if the job must run. If
   /// the job's input has changed, the inherited jobs from there on are discarded with a warning.
   [[nodiscard]] std::unique_ptr<Process> reuse(const ExecJob& job);
-  /// Keeps the output of a command that has succeeded. It calls leave_out() instead if the output
-  /// exceeds 1 MiB or cannot be written, or if an earlier job with one of its keys is not kept.
+  /// Keeps the output of `command`, which has run the job and succeeded. It calls leave_out()
+  /// instead if the output exceeds 1 MiB or cannot be written. It also does so if the job shares a
+  /// record key with an earlier job that is not kept.
   void keep(ExecJob& job, Process& command);
   /// Remembers that the job is not kept, and so will run again unless it is committed. To preserve
   /// the order for each key, later jobs that share a key with it are not kept either.

@@ -42,17 +42,18 @@ class FinishedJobFile {
   [[nodiscard]] bool has(Offset first) const { return entries_.contains(first); }
   /// Returns the number of uncommitted jobs.
   [[nodiscard]] std::int64_t jobs() const { return std::ssize(entries_); }
-  /// Counts the uncommitted jobs from that offset on in the file at the path `other`, whatever its
-  /// recipe is.
+  /// Counts the uncommitted jobs from offset `from` on in another file, at the path `other`. That
+  /// file may have any recipe. The count serves to tell the user how many jobs must run again.
   [[nodiscard]] std::int64_t jobs_in(const std::string& other, Offset from) const;
-  /// Copies the uncommitted jobs from the file at the path `from`, and returns their number. Call
-  /// it before add(). It copies none if that file has another `recipe`. It also copies none if that
-  /// file records a commit beyond committed(), which means that the group was moved back.
+  /// Copies the uncommitted jobs from an earlier process's file at the path `from`, and returns
+  /// their number. Call it before add(). It copies none if:
+  /// - that file has another `recipe`; or
+  /// - that file records a commit beyond committed(), which means that the group was moved back.
   std::size_t inherit(const std::string& from);
   /// Returns an offset at or before which all inherited jobs end.
   [[nodiscard]] Offset inherited_end() const { return inherited_end_; }
-  /// Returns whether a job boundary lies between the consecutive records at `previous` and
-  /// `offset`: a job in the file ends with the first record, or begins with the second.
+  /// Returns whether a job in the file ends with the record at `previous`, or begins with the next
+  /// record, at `offset`. A rerun uses this to form the same jobs again.
   [[nodiscard]] bool separates(Offset previous, Offset offset) const;
 
   /// Appends a job. Returns false if its output exceeds kOutputBytesMax or cannot be written.
@@ -67,7 +68,8 @@ class FinishedJobFile {
   /// Drops all jobs, and deletes the file.
   void clear();
   /// Returns whether clear() has dropped jobs that this process had added or reused, and that are
-  /// still uncommitted. A failed rewrite calls clear() too.
+  /// still uncommitted. (A failed rewrite calls clear() too.) Those jobs will run again, so no
+  /// later job with a record key may be kept, or a key's records could run out of order.
   [[nodiscard]] bool has_lost_jobs() const { return committed_ < lost_end_; }
   /// Syncs the file, or deletes it if all its jobs are committed.
   void close();

@@ -5,7 +5,11 @@
 ///
 /// A log here is an input file with its rotations. A line without a time, as in a stack trace,
 /// inherits the last time of its log, or else the latest time of any log. A record that still has
-/// no time is a bad record, unless --on-bad keyless keeps it.
+/// no time is a bad record.
+///
+/// Despite its name, `--on-bad keyless` covers times as well as keys. It keeps a record whose time
+/// is missing, or is one that the target would refuse. Such a record gets the inherited time, or
+/// else the `fallback` that the caller passes.
 
 #include <map>
 #include <optional>
@@ -26,19 +30,22 @@ class EventTimes {
   EventTimes(const ShapeOptions& options, Reporter reporter)
       : options_(options), reporter_(std::move(reporter)), format_(options.timestamp_format) {}
 
-  /// Names the current record in a warning. If this function is empty, the offset is used.
+  /// Returns the current record's position in the input, such as its line, for a warning. If this
+  /// function is empty, the warning gives the record's offset.
   std::function<std::string()> place;
   /// Fails for a time that the target would refuse. If this function is empty, all times pass.
   std::function<Result<void>(TimestampMs)> check_target;
-  /// Limits --timestamp-format auto to the date formats that 0.7.0 accepted in a field. A job that
-  /// began with such a version must reject the same records, so that the others keep their numbers.
+  /// Limits `--timestamp-format auto` in a field to the date formats ("shapes") that release 0.7.0
+  /// accepted. Set it for a job that began with 0.7.0 or earlier. Resuming identifies records by
+  /// counting them, so such a job must go on rejecting the same records.
   bool keeps_old_shapes = false;
   LastEventTimes logs;  ///< The last time of each log, which FileLoader saves and restores.
 
-  /// Says which log the next records are from. `modified` is the file's mtime, which supplies the
-  /// year of a time such as "Jan 31 10:00:00". For a pipe it is unset, and the clock is used. With
-  /// `is_trial`, the records are only checked and will come again, so their times are not saved or
-  /// counted.
+  /// Says which log the next records are from.
+  /// - `modified` is the file's mtime, which supplies the year of a time such as "Jan 31 10:00:00".
+  ///   For a pipe it is unset, and the clock is used.
+  /// - `is_trial` says that the records are only being validated and will come again. Their times
+  ///   are then not saved in `logs`, and report() does not count them.
   void select(const std::string& log, std::optional<TimestampMs> modified, bool is_trial = false);
   /// Returns the time in the first 128 bytes of `line`, or else the inherited time. An empty or
   /// indented line is not searched. If there is no time at all, it returns `fallback` with --on-bad
@@ -48,9 +55,10 @@ class EventTimes {
   /// --on-bad keyless returns the inherited time or else `fallback`.
   [[nodiscard]] Result<TimestampMs> of_field(const JsonInput& input, TimestampMs fallback);
   /// Checks a record's final timestamp with `check_target`. An error makes the record a bad one.
-  /// With --on-bad keyless it never fails: of_line() and of_field() have replaced a refused time.
+  /// With --on-bad keyless it never fails, because of_line() and of_field() have already replaced
+  /// any time that the target would refuse.
   [[nodiscard]] Result<void> check_storable(TimestampMs time) const;
-  /// Reports the records that got a time other than their own.
+  /// Tells the user about the records in which no time was found, and which time they got instead.
   void report() const;
 
  private:

@@ -16,8 +16,10 @@ namespace spool {
 class FieldTimes {
  public:
   /// Returns the time that `query` selects in `input`. Fails with Errc::kInvalid if the field is
-  /// missing, or is not a time from 1970 on. Warns once of an epoch time before 1980, which is
-  /// probably another kind of number; `place` names the record in that warning.
+  /// missing, or is not a time from 1970 on.
+  ///
+  /// Warns once of a number that gives a time before 1980, and so is probably no time at all.
+  /// `place` returns the record's position for that warning, such as "offset 5".
   [[nodiscard]] Result<TimestampMs> read(const JsonQuery& query, const JsonInput& input,
                                          const Reporter& reporter,
                                          const std::function<std::string()>& place);

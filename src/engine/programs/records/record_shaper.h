@@ -27,7 +27,8 @@ class RecordShaper {
   struct Context {
     std::string_view topic;      ///< The target topic, which selects the schema.
     std::string_view file = {};  ///< The name of the file that the record was read from.
-    /// If set, --key-from and --timestamp-from read this in place of the record.
+    /// If not null, --key-from and --timestamp-from read this decoded form of the record, in place
+    /// of the record itself.
     const JsonInput* decoded = nullptr;
   };
   /// Says what apply() has done.
@@ -45,8 +46,9 @@ class RecordShaper {
   /// `record` then borrows from `context.file`, and from this object until the next call.
   /// Errc::kInvalid and Errc::kTooLarge mean a bad record; any other error must end the command.
   [[nodiscard]] Result<Shaped> apply(ProducerRecord& record, const Context& context);
-  /// Sets only the key and the timestamp that the command line gives. The options may ask for the
-  /// name of the `file` as the key. Callers use it before filters and --jq, which must see both.
+  /// Sets only the key and the timestamp that the command line gives, as with -k. Callers use it
+  /// before filters and --jq, which must see both. `file` is the name of the record's input file,
+  /// which becomes the key if the options ask for that.
   void apply_given(ProducerRecord& record, std::string_view file) const;
   /// Returns whether apply() changes nothing, so that records may bypass it.
   [[nodiscard]] bool is_identity() const { return is_identity_; }

@@ -26,18 +26,20 @@ class StreamAnswers {
   /// every record can. Returns Errc::kInvalid if the record's text contains the delimiter or is
   /// blank. Returns Errc::kUsage if the format does not end records with the delimiter.
   [[nodiscard]] Result<void> check(const InputRecord& record) const;
-  /// Adds the results of one answer to the transaction, or prints them. An empty answer has no
-  /// result, and a JSON array has several. With --dead-letter, a bad answer adds none of its
-  /// results. An answer that comes again after a restart of the command is not printed twice.
+  /// Adds the results of `answer`, the line for the record `sent`, to the transaction, or prints
+  /// them. An empty answer has no result, and a JSON array has several. With --dead-letter, a bad
+  /// answer adds none of its results. An answer that comes again after a restart of the command is
+  /// not printed twice.
   [[nodiscard]] Result<void> add(const StreamRun::Sent& sent, std::string_view answer);
-  /// Adds whole lines from the front of `text` as the answers to a block of records, which is
-  /// faster than add(). Returns how many lines and bytes it used. It uses none if results are
-  /// printed, or if the first line is more than a plain value; then call add() for that line.
+  /// Adds whole lines from the front of `text`, the command's output, as the answers to the block
+  /// `sent`. This is faster than add(). Returns how many lines and bytes it used. It uses none if
+  /// results are printed, or if the first line is not a plain line; then call add() for that line.
   [[nodiscard]] Result<LineSpan> add_lines(const StreamRun::Sent& sent, std::string_view text);
   /// Starts writing the printed results, without blocking. With a target it does nothing.
   [[nodiscard]] Result<void> flush();
-  /// Returns whether the reader of standard output has read all results. With a target it returns
-  /// true. `ended` says that the command has ended. While results are unread, it fails if:
+  /// Returns whether the reader of standard output has read all results, which a commit must wait
+  /// for. With a target it returns true. `ended` says that the command has ended. While results are
+  /// unread, it fails if:
   ///
   /// - the reader has gone;
   /// - spool was told to stop by a signal, and has waited too long; or

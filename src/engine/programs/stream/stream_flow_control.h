@@ -7,13 +7,13 @@
 /// command (--jobs). Rounds grow while they are answered quickly, and shrink when one takes too
 /// long. The limit is 200 ms, or eight times quiet_ms() if that is longer.
 ///
-/// When a round stays unanswered, a test looks for the cause by allowing one more record for each
-/// command:
+/// When a round stays unanswered, spool tests for the cause: it allows one extra record for each
+/// command, and watches what happens.
 ///
-/// - A slow command does not read the extra record yet. Spool goes on waiting.
-/// - A command that buffers its output reads the record while it still owes earlier answers.
-/// - A command that lags by a line, or has dropped one, answers two tests in a row at once, but
-///   still owes an answer.
+/// - If the command does not read the extra record yet, it is just slow. Spool goes on waiting.
+/// - If the command reads the record while it still owes earlier answers, it buffers its output.
+/// - If the command answers at once in two tests in a row, but still owes an answer, it lags by a
+///   line or has dropped one.
 ///
 /// Waiting does not help in the last two cases, so such a command is fed without a limit. pause()
 /// is then ignored for about forty times as long as the tests took.
@@ -23,8 +23,11 @@
 
 namespace spool {
 
-/// This class has no clock and does no I/O. Counts are since the last commit, and times are in
-/// milliseconds.
+/// This class has no clock and does no I/O. In all methods, `sent` counts the records sent since
+/// the last commit, and `now` is the caller's time in milliseconds.
+///
+/// The usual cycle is begin_round(), on_answered(), and then resume() for another round or
+/// restart() after a commit.
 class StreamFlowControl {
  public:
   explicit StreamFlowControl(std::int64_t commands)
@@ -43,8 +46,8 @@ class StreamFlowControl {
     return std::min(kQuietMsMax, 2 * record_ms_ + (commits_ < kTrustedCommits ? kFirstQuietMs : 1));
   }
 
-  /// Lowers allowed() to `sent`. It does nothing during a test, or while a test's outcome has
-  /// suspended pauses.
+  /// Stops the input, so that the answers can catch up for a commit: lowers allowed() to `sent`. It
+  /// does nothing during a test, or while the command is fed without a limit.
   void pause(std::int64_t sent, std::int64_t now) {
     if (now >= unpaused_until_ && !testing_) allowed_ = std::min(allowed_, sent);
   }
@@ -73,7 +76,7 @@ class StreamFlowControl {
   void begin_round(std::int64_t now) { round_begin_ms_ = now; }
   /// Starts a test, or evaluates the last one. Call it when the command has read all its input and
   /// stays silent. `reads_ahead` says that the command has read the extra record of the last test
-  /// while it owed an earlier answer.
+  /// while it owed an earlier answer. `last_answer_ms` is the time of its latest answer.
   void on_stalled(std::int64_t sent, bool reads_ahead, std::int64_t last_answer_ms,
                   std::int64_t now) {
     const bool at_once =
@@ -87,7 +90,8 @@ class StreamFlowControl {
   }
   /// Resets patience_ms() for a new command, about which earlier tests say nothing.
   void reset_patience() { patience_ms_ = kFirstPatienceMs; }
-  /// Sets the counts back to zero after a commit, or for a new command. The round size stays.
+  /// Sets the counts back to zero, and allows one round. `committed` is true after a commit, and
+  /// false for a new command. The round size stays.
   void restart(bool committed) {
     commits_ += committed ? 1 : 0;
     round_begin_ = unpaused_until_ = 0;

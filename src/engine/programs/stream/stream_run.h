@@ -69,7 +69,8 @@ class StreamRun {
   void add(const InputRecord& record);
   /// Queues a block. That requires one command, and neither tags nor kept values.
   void add(const InputLines& lines);
-  /// Makes pump() start the commands although they have no records.
+  /// Makes pump() start the commands although they have no records, to see whether they print
+  /// anything at startup.
   void start_idle() { idle_ = true; }
   /// Sets $SPOOL_STATE, the path of the file of --state. Call it before the first pump().
   void set_state(std::string path) { state_ = std::move(path); }
@@ -92,22 +93,26 @@ class StreamRun {
 
   /// Starts the commands that have input, writes to them, and emits their answers to `on_answer`.
   /// If `on_answer` is null, no output is read. With --tagged, an untagged line goes to standard
-  /// error. Returns the callback's error, Errc::kCancelled for a repeated or unknown tag, or
-  /// Errc::kTooLarge for a line over 384 MiB. A command's failure is only reported by failure().
+  /// error. A command's failure is no error here, and shows in failure(). The errors are:
+  /// - the callback's error;
+  /// - Errc::kCancelled for a repeated or unknown tag;
+  /// - Errc::kTooLarge for a line over 384 MiB.
   [[nodiscard]] Result<void> pump(const OnAnswer& on_answer);
   /// Returns whether the command that owes the next answer has read all its input. If no answer is
   /// owed, it returns whether all commands have.
   [[nodiscard]] bool has_read_all() const;
   /// Returns whether a command has read more since the last call, and still owes an earlier answer.
+  /// That shows that the command buffers its output.
   [[nodiscard]] bool reads_ahead();
   /// Enlarges the pipes and the input queues, for commands that have proved fast.
   void widen_pipes();
-  /// Returns has_spare_output(), but false once a command has failed, because the extra line may be
-  /// its error message.
+  /// Returns whether a command has printed more lines than it got records, and no command has
+  /// failed. After a failure, the extra line may be only an error message.
   [[nodiscard]] bool printed_too_much() const { return !failure_ && has_spare_output(); }
-  /// Returns whether a command has printed more lines than it got records. Always false with tags.
+  /// Works like printed_too_much(), but also after a failure. Both are always false with tags.
   [[nodiscard]] bool has_spare_output() const;
-  /// Returns how many lines a command without records has printed, including an unfinished one.
+  /// After start_idle(), returns how many lines the first command has printed, including an
+  /// unfinished one.
   [[nodiscard]] std::int64_t lines_begun() const {
     const std::string_view text = workers_.front().output.text();
     return std::ranges::count(text, delimiter_.back()) +
@@ -118,13 +123,15 @@ class StreamRun {
   void close_input() { closing_ = true; }
   [[nodiscard]] bool closing() const { return closing_; }
   /// Stops the commands, and discards the further output of those that were still running.
+  /// `timed_out` makes their exit count as a timeout.
   void stop(bool timed_out);
   /// Returns the exit of the first command that failed, or nullopt if none has. To exit before the
   /// input is closed counts as a failure.
   [[nodiscard]] const std::optional<CommandEnd>& failure() const { return failure_; }
   /// Returns whether all commands have ended and their answers were emitted.
   [[nodiscard]] bool ended() const { return ended_; }
-  /// Adds the events for which pump() should be called. `reads` says that it will get a callback.
+  /// Adds the events for which pump() should be called. `reads` says that pump() will get a
+  /// callback, so that the commands' output is an event too.
   void prepare_wait(WaitSet& wait, bool reads) const;
 
  private:

@@ -40,9 +40,10 @@ class StreamRunLimit {
   [[nodiscard]] bool searching() const { return suspects_ > 0; }
 
   /// Handles a run that answered all its `sent` records and ended. That verifies the command,
-  /// unless `sent` is 0. During a search, the next trial gets half of the records that may still
-  /// contain the failing one. But if this trial only repeated the records that were answered before
-  /// the failure, the next trial gets one record.
+  /// unless `sent` is 0. During a search, the next trial gets:
+  /// - one record, if this trial repeated the records that were answered before the failure,
+  ///   because the record after them is the likely cause;
+  /// - otherwise half of the records that may still contain the failing one.
   void on_success(std::int64_t sent) {
     verified_ = verified_ || sent > 0;
     suspects_ = sent == 0 ? 0 : std::max<std::int64_t>(suspects_ - sent, 0);
@@ -53,8 +54,9 @@ class StreamRunLimit {
     if (lifetime_ != kEndless && ++runs_completed_ % kRunsPerGrowth == 0)
       lifetime_ = lifetime_ > kEndless / 2 ? kEndless : 2 * lifetime_;
   }
-  /// Starts or narrows a search, after a run has failed with several records uncommitted. With
-  /// `sent` = 100, for example, the next trial gets:
+  /// Starts or narrows a search, after a run has failed with several records uncommitted. Since the
+  /// last commit, the command got `sent` records and answered the first `answered`. With `sent` =
+  /// 100, for example, the next trial gets:
   ///
   /// - the first 30 records, if `answered` is 30;
   /// - one record, if `answered` is 0 and the search is new;
@@ -64,16 +66,19 @@ class StreamRunLimit {
     trial_ = is_prefix_ ? answered : answered == 0 && !searching() ? 1 : sent / 2;
     suspects_ = sent;
   }
-  /// Starts a search with a trial of the next `records` records. They need not include the failing
-  /// one, which may be in another partition.
+  /// Starts a search of one partition, with a trial of its next `records` records. Use it in place
+  /// of on_failure() if the failed run had records of several partitions. The trial may succeed,
+  /// because the failing record may be in another partition.
   void search_among(std::int64_t records) {
     trial_ = suspects_ = records;
     is_prefix_ = false;
   }
-  /// Handles a run that read all its input and succeeded, but gave too few answers. The command has
-  /// either dropped records or exited early. To find out which, the same records become a trial
-  /// whose input stays open: if the command still exits, it exits early. Returns false if such a
-  /// trial was tried already.
+  /// Handles a run that read all its `sent` records and succeeded, but gave too few answers. The
+  /// command has either dropped records or exited early. To find out which, the same records become
+  /// a trial whose input stays open: if the command still exits, it exits early.
+  ///
+  /// Returns true if that trial is to be run. Returns false if it was run already, so the command
+  /// drops records and the caller must fail.
   [[nodiscard]] bool on_missing_answers(std::int64_t sent) {
     trial_ = sent;
     return !std::exchange(stays_open_, true);
@@ -83,9 +88,11 @@ class StreamRunLimit {
   /// Returns whether the command has exited early, so that runs have a lifetime().
   [[nodiscard]] bool exits_early() const { return lifetime_ != kEndless; }
   /// Handles a command that exited by itself with records unanswered, and ends any search.
-  /// `run_answers` counts all answers of the run, and becomes the lifetime(). `answered` counts the
-  /// answers since the last commit, whose records are repeated as a trial to check that count. Both
-  /// numbers are halved if no run has succeeded since the previous early exit.
+  /// - `run_answers` counts all answers of the run, and becomes the lifetime().
+  /// - `answered` counts the answers since the last commit. The next run is a trial of that many
+  ///   records, to check that the command answers them all.
+  ///
+  /// Both numbers are halved if no run has succeeded since the previous early exit.
   void on_early_exit(std::int64_t answered, std::int64_t run_answers) {
     stop_searching();
     const std::int64_t share = std::exchange(just_exited_early_, true) ? 2 : 1;

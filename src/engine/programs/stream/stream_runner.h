@@ -11,9 +11,9 @@
 /// plans short runs (trials) until one record fails alone. That record is then retried, becomes a
 /// dead letter, or stops spool, as the options say. A wrong number of output lines stops spool.
 ///
-/// With a backlog on a cluster, a window's results are sent while the next window fills. If the
-/// commit of the earlier window fails in any way, the later window is dropped. Windows do not
-/// overlap with --state or --dead-letter, or when librdkafka sends.
+/// With a backlog on a cluster, two windows overlap: the results of one are sent while the next
+/// fills. If the commit of the earlier window fails in any way, the later window is dropped.
+/// Windows do not overlap with --state or --dead-letter, or when the producer uses librdkafka.
 
 #include <map>
 
@@ -30,15 +30,17 @@
 
 namespace spool {
 
-/// The caller calls resolve_commit() first and finish() last. In between it passes in records while
-/// accepts() is true, and calls poll() to exchange lines with the command and to commit. `id`
-/// identifies an input partition. One thread uses the class.
+/// The caller calls resolve_commit() first and finish() last, also after an error. In between it
+/// passes in records while accepts() is true, and calls poll(). An `id` names an input partition by
+/// the ID of its assignment. One thread uses the class.
 ///
 /// `run_` is set unless the phase is Phase::kIdle, and `answered_` <= `sent_` <= `accepted_`.
 class StreamRunner final : public Runner {
  public:
   explicit StreamRunner(RunnerContext& context);
 
+  /// Queues a record for the command. Returns false if the record cannot be sent as one line and
+  /// may not become a dead letter. The caller must then call finish(), which returns the error.
   bool accept(const InputRecord& record) override;
   /// Adds a record that bypasses the command and becomes a dead letter.
   void reject(const InputRecord& record, const Failure& why) override;
@@ -48,7 +50,9 @@ class StreamRunner final : public Runner {
         options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
     return singly || would_fill(kBlockBytesMax) ? 0 : allowed_ - sent_;
   }
+  /// Queues a block of at most lines_wanted() records, which is faster than accept().
   void accept_lines(const InputLines& lines) override;
+  /// Returns whether a record of that partition may be passed in now.
   bool accepts(int id) const override { return sent_ < allowed_ && may_send(id) && has_room(); }
   /// Returns whether a rebalance must wait for uncommitted work in the partition.
   bool busy(int id) const override {
@@ -56,7 +60,8 @@ class StreamRunner final : public Runner {
   }
   /// Forgets a partition that goes back to its group.
   void release(int id) override { crashes_.leave(id); }
-  /// Returns whether all accepted records are committed, and nothing is left to wind up.
+  /// Returns whether all accepted records are committed. Once the input has ended, the command must
+  /// also have exited, and no dead letter may be left to store.
   bool idle() const override {
     const bool all_committed = results_.empty() && parts_.empty() && phase_ != Phase::kProbing;
     return all_committed && !((run_ || results_.holds_dead_letters()) && context_.input.ended());
@@ -73,8 +78,12 @@ class StreamRunner final : public Runner {
   }
   /// Opens the output, and finds out whether a commit with an unknown outcome has taken effect.
   Result<void> resolve_commit() override;
+  /// Exchanges lines with the command, handles its exit, and commits if that is due.
   Result<void> poll() override;
+  /// Adds the events and the timeout after which poll() has more to do.
   void prepare_wait(WaitSet& wait) override;
+  /// Closes the command's input, and commits what can still be completed. `clean`, which says that
+  /// the caller has met no error, is ignored.
   Result<void> finish(bool clean) override;
 
  private:
@@ -85,8 +94,8 @@ class StreamRunner final : public Runner {
 
   enum class Phase : std::uint8_t {
     kIdle,  ///< There is no run, and the window has at most dead letters.
-    /// The run waits until `crashes_` has checked the window's partitions for a record that has got
-    /// spool itself killed.
+    /// With --dead-letter, the run waits until `crashes_` has checked whether a record of the
+    /// window's partitions may have made an earlier spool process crash.
     kAdmitting,
     kRunning,
     /// The command did not exit, so its lines could not be counted. A probe now runs it without

@@ -25,7 +25,8 @@
 namespace spool {
 
 /// This class is for one thread. It has no clock, and its only effect is to report a silent
-/// command. Times are in milliseconds. Call begin_run() whenever a command starts.
+/// command. `now` is the caller's time in milliseconds. Call begin_run() whenever a command starts,
+/// and on_commit() after each commit.
 class StreamScheduler {
  public:
   struct Rules {
@@ -44,10 +45,13 @@ class StreamScheduler {
   };
   /// This is what the runner observes. Counts are since the last commit.
   struct StreamStatus {
-    std::int64_t accepted = 0;  ///< This counts the sent records and the unsent dead letters.
+    /// This counts the sent records, and those that bypass the command as dead letters.
+    std::int64_t accepted = 0;
     std::int64_t sent = 0;
     std::int64_t answered = 0;
-    bool reads = true;         ///< Spool has room for answers. If not, silence does not count.
+    /// Spool is reading answers. False while standard output is congested; the command is then not
+    /// blamed for its silence.
+    bool reads = true;
     bool has_read_all = true;  ///< The command has read all that it was sent.
     bool has_room = true;      ///< Spool could accept more records before the commit.
     bool has_input = false;    ///< A record is waiting to be sent.
@@ -58,7 +62,8 @@ class StreamScheduler {
     bool must_end = false;  ///< The run gets no more records, so its input is to be closed.
     /// Closing the input is delayed, to see whether a command that owes answers exits by itself.
     bool stays_open = false;
-    bool revoked = false;        ///< The group waits for a partition with uncommitted records.
+    /// A rebalance is waiting for a partition that has uncommitted records.
+    bool revoked = false;
     bool input_blocked = false;  ///< No further record can be sent until there is a commit.
     bool delivered = true;       ///< The reader of standard output has read all results.
     /// This is the time until the commit policy wants a commit.
@@ -90,7 +95,8 @@ class StreamScheduler {
   [[nodiscard]] bool is_fast() const { return flow_.is_fast(); }
   /// Returns whether all records are answered and could be committed, whether or not that is due.
   [[nodiscard]] bool is_committable(const StreamStatus& status, std::int64_t now) const;
-  /// Returns how long the caller may wait before it calls decide() again: at most 50 ms.
+  /// Returns how long the caller may wait before it calls decide() again: at most 50 ms. `sent` is
+  /// as in StreamStatus.
   [[nodiscard]] std::int64_t wait_ms(std::int64_t sent, std::int64_t now) const;
 
   void begin_run(std::int64_t now);
