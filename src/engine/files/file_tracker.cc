@@ -7,11 +7,8 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
-#include "base/shell_words.h"
 #include "engine/files/file_names.h"
-#include "engine/files/purged_rotations.h"
 #include "engine/files/rotation_rules.h"
-#include "engine/files/unmatched_rotations.h"
 
 namespace spool {
 namespace {
@@ -24,7 +21,6 @@ constexpr int kScanTriesMax = 1000;
 constexpr int kCopyScanTriesMax = 3;
 /// The times of files lag behind the clock by up to one tick of the kernel.
 constexpr std::int64_t kFileTimeLagMs = 10;
-constexpr std::size_t kReportedMax = 100'000;
 
 /// Sets the lead and head of an unread file that was deleted while -f held it open. The loader will
 /// finish it, so a copy of it must be recognized.
@@ -38,28 +34,6 @@ void remember_start_if_deleted(TrackedFile& f, const FileSnapshot& snapshot,
   const std::string start = text ? text->start(TrackedFile::kHeadBytes).value_or("") : "";
   f.lead = TrackedFile::lead_of(start);
   f.head = TextChecksum::of(start);
-}
-
-/// Returns whether a refused atomic file has been renamed so that no argument matches it.
-bool is_refused_and_renamed(const TrackedFile& f, const FoundFile& at) {
-  return f.refused && !f.all_stored() && !at.named() && at.path != f.path;
-}
-
-/// Returns whether the file has been compressed, and perhaps given another number since.
-bool has_compressed_copy(const TrackedFile& f, const FileSnapshot& snapshot) {
-  if (snapshot.at(f.path + ".gz") != nullptr || snapshot.at(f.path + ".zst") != nullptr)
-    return true;
-  return std::ranges::any_of(snapshot.found, [&](const auto& entry) {
-    const auto& [path, found] = entry;
-    if (uncompressed_name(path) == path) return false;
-    const std::string* const log = snapshot.log_of(path);
-    const bool in_time = f.rotated() ? has_same_time(found.version, f.version)
-                                     : log != nullptr && *log == f.active_path &&
-                                           folder_name(path) != folder_name(f.active_path) &&
-                                           !is_older_copy(found.version, f.version);
-    return in_time && !is_before(birth_of(found.version), birth_of(f.version)) &&
-           is_rotation_anywhere(path, f.active_path);
-  });
 }
 
 /// Returns whether a file may only seem lost. A scan may measure a copy while it is being made, and
@@ -139,51 +113,6 @@ bool FileTracker::still_valid(const FoundFiles& first, const FileSnapshot& later
   });
 }
 
-/// Tells the user what became of a tracked file, unless that is routine.
-Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile& f,
-                                 const TrackedVerdict& verdict) {
-  using Kind = TrackedVerdict::Kind;
-  const Reporter& reporter = options_.finder.reporter;
-  if (f.progress == TrackedFile::Progress::kLeaving) return {};
-  if (verdict.kind == Kind::kLost) return report_loss(snapshot, f, verdict);
-  if (verdict.at != nullptr && is_refused_and_renamed(f, *verdict.at)) {
-    reporter.warning(fmt::format("'{}' was renamed to '{}' before it was stored, and is not loaded",
-                                 f.path, verdict.at->path),
-                     {"to load it, correct it and give it a name that an argument matches"});
-    return {};
-  }
-  if (verdict.kind == Kind::kSame && !f.begun()) return report_shrunk(snapshot, f, *verdict.at);
-  if (verdict.kind == Kind::kReplaced && f.in_scope() &&
-      (rules_.first_scan || f.place != TrackedFile::Place::kReplaced))
-    reporter.routine(
-        fmt::format("'{}' is being written again; waiting until it can be compared with "
-                    "the {} bytes that were stored from it",
-                    f.path, f.stored.bytes));
-  if (verdict.kind != Kind::kContinued || verdict.at->version.id == f.version.id) return {};
-  const std::string& path = verdict.at->path;
-  const bool is_related = verdict.reason == TrackedVerdict::Reason::kRotation ||
-                          verdict.reason == TrackedVerdict::Reason::kCompressed ||
-                          is_named_like(path, f.active_path);
-  const bool was_compressed = uncompressed_name(path) != path && path != f.path && is_related;
-  if (verdict.loss == TrackedVerdict::Loss::kOverwritten && path != f.path) {
-    advice().give("copytruncate",
-                  fmt::format("'{}' was truncated; finishing it from '{}'", f.path, path),
-                  {"anything written between the copy and the truncation is lost; rotating by "
-                   "rename, without copytruncate, avoids that"});
-  } else if (f.stored.bytes > 0 && !was_compressed) {
-    advice().give(
-        f.path == path ? "rewritten" : "continued",
-        fmt::format("'{}' begins with the {} bytes that were stored from {}; skipping them", path,
-                    f.stored.bytes, f.path == path ? "the file it replaced" : "'" + f.path + "'"));
-  }
-  return {};
-}
-
-Result<void> FileTracker::report_lost_text(std::string what, Hints hints) const {
-  return counters().skip_file({Level::kWarning, std::move(what), std::move(hints)},
-                              {"to accept the loss, run the command once without --strict"});
-}
-
 /// Returns whether the time of --settle had passed when the job last saw a file with this last
 /// change.
 bool FileTracker::had_settled(std::int64_t changed_ms) const {
@@ -194,252 +123,9 @@ bool FileTracker::had_settled(std::int64_t changed_ms) const {
          (options_.settle_ms == 0 || seen_ms - changed_ms >= *options_.settle_ms);
 }
 
-bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
-  const bool cannot_grow =
-      options_.awaits_finish || options_.whole || uncompressed_name(f.path) != f.path;
-  return f.all_stored() && (cannot_grow || had_settled(f.last_change.stamped_ms));
-}
-
-/// Returns whether too few of its lines are left for a correction. A bad atomic file is often made
-/// anew, so it must have lost all of them.
-bool FileTracker::has_other_text(const TrackedFile& f, const FoundFile& now) {
-  if (f.line_hashes.bits == 0 || !f.is_changed(now.version, now.path)) return false;
-  const auto start = inspector_.start(now, 2 * TrackedFile::kHeadBytes);
-  if (!start) return false;
-  const auto [kept, missing] = f.line_hashes.find_in(*start);
-  return options_.atomic_files ? kept == 0 && missing > 1 : kept < missing;
-}
-
-/// Reports a file that was emptied, halved or overwritten before any of it was stored. Such a file
-/// may be corrected in any way, so only an emptied one counts as lost.
-Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const TrackedFile& f,
-                                        const FoundFile& now) {
-  const bool emptied = now.version.size == 0 && f.version.size > 0;
-  // A correction keeps most of what follows the first line.
-  const bool halved = f.lead.bytes > 0 && f.lead.bytes < std::int64_t{TrackedFile::kLeadBytes} &&
-                      now.version.size < (f.version.size - f.lead.bytes) / 2;
-  const auto is_copy = [&](const auto& entry) {
-    return entry.first != now.path && is_rotation_anywhere(entry.first, f.active_path) &&
-           !is_older_copy(entry.second.version, f.version);
-  };
-  const bool lost_text = emptied || halved || has_other_text(f, now);
-  const bool awaits_loading = !f.all_stored() && f.in_scope() &&
-                              f.progress != TrackedFile::Progress::kAbandoned &&
-                              f.progress != TrackedFile::Progress::kWaiting;
-  if (!lost_text || !awaits_loading || std::ranges::any_of(snapshot.found, is_copy)) return {};
-  std::string what = fmt::format("'{}' was {} before any of it was loaded", f.path,
-                                 emptied || halved ? "truncated" : "overwritten");
-  // With -f, a scan may see a file that is just being written again.
-  if (emptied && (rules_.first_scan || !inspector_.is_being_written(now).value_or(true)))
-    return report_lost_text(std::move(what));
-  options_.finder.reporter.warning(std::move(what),
-                                   {"unless that was a correction, its old text is lost"});
-  return {};
-}
-
-/// Reports a lost file of which nothing is stored.
-Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const TrackedFile& f,
-                                          bool replaced) {
-  if (f.all_stored() || f.version.size == 0 || has_compressed_copy(f, snapshot)) return {};
-  const FoundFile* const plain = snapshot.at(stem_of(f.path));
-  const bool may_be_in_plain =
-      plain != nullptr && plain->version.size > 0 && !is_older(plain->version, f.version);
-  if (!replaced && is_archive_name(f.path) && may_be_in_plain) {
-    options_.finder.reporter.warning(fmt::format(
-        "'{}' has left unloaded; its text is lost unless it is in '{}'", f.path, plain->path));
-    return {};
-  }
-  if (!replaced)
-    return report_lost_text(fmt::format("'{}' has left before any of it was loaded", f.path));
-  // Unless it was still settling, it was refused, and this is its correction.
-  if (snapshot.at(f.active_path) == nullptr) return {};
-  if (f.refused || !options_.settle_ms || had_settled(f.last_change.seen_ms))
-    return report_shrunk(snapshot, f, *snapshot.at(f.active_path));
-  std::string what = fmt::format("'{}' was replaced before any of it was loaded", f.path);
-  Hints hints{"run the job more often, or shorten --settle"};
-  if (snapshot.at(f.active_path)->version.size <= f.version.size)
-    return report_lost_text(std::move(what), std::move(hints));
-  // A longer file may have all of the old text.
-  options_.finder.reporter.warning(std::move(what), std::move(hints));
-  return {};
-}
-
-Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const TrackedFile& f,
-                                      const TrackedVerdict& verdict) {
-  const bool overwritten = verdict.loss == TrackedVerdict::Loss::kOverwritten;
-  const bool can_be_finished = f.open && !overwritten;  // -f holds it open.
-  const bool is_not_missed =
-      f.gone() || f.rewound || !f.in_scope() || f.progress == TrackedFile::Progress::kAbandoned;
-  if (is_not_missed || can_be_finished || find_decompressed(f, snapshot) != nullptr) return {};
-  // A file that has only become unreadable is not lost.
-  if (snapshot.absent.contains(f.path))
-    if (const auto now = version_of(f.path);
-        now && now->id == f.version.id && now->size >= f.version.size)
-      return {};
-  // The next rotation takes the number of a purged one.
-  const bool replaced = f.path == f.active_path && snapshot.at(f.active_path) != nullptr &&
-                        !(f.all_stored() && snapshot.log_of(f.path) != nullptr);
-  if (!f.begun() || options_.whole) return report_unloaded(snapshot, f, replaced || overwritten);
-  const std::string_view what = overwritten ? "was truncated or overwritten"
-                                : replaced  ? "was replaced, and its rotation was not found"
-                                            : "is gone";
-  if (!f.all_stored())
-    return report_lost_text(
-        fmt::format("'{}' {}; its records after byte {} were not stored and are lost{}", f.path,
-                    what, f.stored.bytes,
-                    replaced && !counters().strict() ? "; storing all of it as a new file" : ""));
-  if (!replaced && !overwritten) return {};
-  const Reporter& reporter = options_.finder.reporter;
-  const bool had_fault = f.keep_reason != KeepReason::kNone &&
-                         f.keep_reason != KeepReason::kHeaderOnly &&
-                         f.keep_reason != KeepReason::kOlderRelease;
-  const bool invites_correction =
-      had_fault && (options_.disposes || f.keep_reason == KeepReason::kSkippedRecord ||
-                    f.keep_reason == KeepReason::kEncoding);
-  if (was_loaded_as_finished(f) && invites_correction) {
-    reporter.warning(
-        fmt::format("'{}' was replaced; storing all of it as a new file, so if it is a correction, "
-                    "the records that were stored before are repeated",
-                    f.path));
-  } else if (was_loaded_as_finished(f)) {
-    reporter.routine(fmt::format("'{}' was replaced; storing all of it as a new file", f.path));
-  } else {
-    reporter.warning(
-        fmt::format("'{}' {}; storing all of it as a new file", f.path, what),
-        {fmt::format("if the old one had grown beyond byte {}, that part is lost", f.stored.bytes),
-         options_.settle_ms ? ""
-                            : "for files that are written once and then replaced, add --complete"});
-  }
-  return {};
-}
-
-void FileTracker::report_gaps(const FileSnapshot& snapshot, const Identities& identities) const {
-  if (options_.disposes) return;  // --after itself removes the known generations.
-  const bool finished = options_.settle_ms || options_.whole;
-  for (const auto& [last, next] :
-       find_rotation_gaps(files_, active_paths_, snapshot, identities, finished)) {
-    options_.finder.reporter.warning(
-        fmt::format("'{}' has new rotations, and none of its known files was found; any rotations "
-                    "before '{}' that were purged meanwhile are lost",
-                    last->active_path, next->path),
-        {"run the job more often, or keep more rotations"});
-  }
-}
-
-/// Reports the logs that may have been rotated to where no argument matches them. report_loss()
-/// knows only of the text that a run has seen.
-void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identities& identities) {
-  std::set<std::string_view> rotated;
-  for (const FoundVerdict& verdict : identities.found) {
-    if (const std::string* const log = snapshot.log_of(verdict.file->path)) rotated.insert(*log);
-    if (verdict.relative != nullptr && verdict.relative->active_path != verdict.file->path)
-      rotated.insert(verdict.relative->active_path);
-  }
-  UnmatchedRotations unmatched_rotations(finder_, snapshot, inspector_);
-  const Reporter& reporter = options_.finder.reporter;
-  for (std::size_t i = 0; i < files_.size(); ++i) {
-    const TrackedFile& f = files_[i];
-    const TrackedVerdict& verdict = identities.tracked[i];
-    const bool lost = verdict.kind == TrackedVerdict::Kind::kLost;
-    // copytruncate leaves no other trace in a file of which nothing is stored.
-    const bool rewritten = rules_.first_scan && !f.begun() && verdict.at != nullptr &&
-                           !verdict.at->version.has_same_text(f.version);
-    const bool is_live_log = f.in_scope() && !f.gone() && f.path == f.active_path;
-    const bool is_explained = f.is_refused_or_abandoned() ||
-                              f.progress == TrackedFile::Progress::kLeaving ||
-                              rotated.contains(f.active_path);
-    const bool can_be_finished = f.open && verdict.loss == TrackedVerdict::Loss::kVanished;
-    const bool text_vanished = lost || rewritten;
-    if (!text_vanished || !is_live_log || is_explained || can_be_finished) continue;
-    const bool may_have_grown = lost && f.all_stored() && !was_loaded_as_finished(f);
-    if (const auto unmatched = unmatched_rotations.find(f)) {
-      const std::string text = fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
-                                           unmatched->path, f.active_path);
-      const Hints hints{
-          "to load the rotations in that folder, add the argument " +
-              shell_word(beside(stem_of(f.active_path), unmatched->path) + '*'),
-          f.stored.bytes > 0 && uncompressed_name(unmatched->path) != unmatched->path
-              ? fmt::format("that may store the first {} bytes of this one again", f.stored.bytes)
-              : ""};
-      unmatched->has_new_text ? reporter.warning(text, hints)
-                              : advice().give("olddir", text, hints);
-    } else if (may_have_grown && snapshot.named(f.active_path) != nullptr &&
-               (!f.begun() || snapshot.at(f.active_path) == nullptr)) {
-      reporter.warning(
-          fmt::format("'{}' was moved or deleted, and its rotation was not found", f.active_path),
-          {fmt::format("if it had grown beyond byte {}, that part is not loaded", f.stored.bytes),
-           "if it is rotated into another folder, name the files there too"});
-    }
-  }
-}
-
-void FileTracker::report(const FoundVerdict& verdict) {
-  using Reason = FoundVerdict::Reason;
-  const FoundFile& file = *verdict.file;
-  const Reporter& reporter = options_.finder.reporter;
-  // Compression is routine, and the copy takes the original's place in a moment.
-  const std::string_view plain = uncompressed_name(file.path);
-  if (verdict.reason == Reason::kNone || (verdict.reason == Reason::kCopy && plain != file.path &&
-                                          !is_rotation_anywhere(plain, verdict.other)))
-    return;
-  // The next edition of a finished export often begins like the last.
-  if (verdict.reason == Reason::kBeginsAlike && verdict.other == file.path &&
-      std::ranges::any_of(active_paths_.with(file.path), [&](std::size_t i) {
-        return !files_[i].gone() && files_[i].path == file.path &&
-               was_loaded_as_finished(files_[i]);
-      }))
-    return;
-  if (reported_.size() >= kReportedMax) reported_.clear();
-  const bool again = !reported_.emplace(file.version.id, verdict.reason).second;
-  if (again && (verdict.kind == FoundVerdict::Kind::kSkipped || verdict.tracked)) return;
-  switch (verdict.reason) {
-    case Reason::kBeginsAlike: {
-      const std::string text = fmt::format(
-          "'{}' begins like {}, but need not be the same; storing all of it as a new file",
-          file.path,
-          verdict.other == file.path ? "the file it replaced" : "'" + verdict.other + "'");
-      // Dated exports begin like purged ones. A copy shows by its name or its time.
-      const bool is_named_as_copy = plain == uncompressed_name(verdict.other) ||
-                                    is_rotation_anywhere(plain, verdict.other) ||
-                                    is_renumbered_archive(file.path, verdict.other);
-      const bool is_export =
-          verdict.named == &file && !is_named_as_copy &&
-          std::ranges::any_of(active_paths_.with(verdict.other), [&](std::size_t i) {
-            const TrackedFile& f = files_[i];
-            return f.in_scope() && f.all_stored() && !has_same_time(file.version, f.version);
-          });
-      return is_export ? advice().give("alike", text) : reporter.warning(text);
-    }
-    case Reason::kCopy:
-      return advice().give(
-          "copy", fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
-    case Reason::kSameText:
-      return reporter.warning(
-          fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other),
-          {"if it is a new file "
-           "with the same text, rename it to have it loaded"});
-    case Reason::kOutgrownCopy:
-      return reporter.warning(
-          fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other),
-          {"if that log was truncated "
-           "and then began with the same text again, the text is stored only once"});
-    case Reason::kBackup:
-      return advice().give(
-          "backup", fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
-    case Reason::kPossibleRotation:
-      return reporter.warning(fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
-                                          file.path, verdict.other),
-                              {"if it is a rotation, name it too; if not, add --exclude " +
-                               shell_word(base_name(file.path))});
-    case Reason::kSimilar:
-      return advice().give(
-          "similar",
-          fmt::format("'{}' is named like '{}', but is not loaded, because no argument matches it",
-                      file.path, verdict.other),
-          {"if such files are new input or rotated logs, name them too"});
-    case Reason::kNone:
-      return;
-  }
+/// Returns whether a refused atomic file has been renamed so that no argument matches it.
+bool FileTracker::is_refused_and_renamed(const TrackedFile& f, const FoundFile& at) {
+  return f.refused && !f.all_stored() && !at.named() && at.path != f.path;
 }
 
 /// Updates the scope, place and version of a file that was found `at`. `later` is the second

@@ -136,6 +136,7 @@ class FileTracker {
   [[nodiscard]] Result<void> report_shrunk(const FileSnapshot& snapshot, const TrackedFile& file,
                                            const FoundFile& now);
   [[nodiscard]] bool had_settled(std::int64_t changed_ms) const;
+  [[nodiscard]] static bool is_refused_and_renamed(const TrackedFile& f, const FoundFile& at);
   [[nodiscard]] bool was_loaded_as_finished(const TrackedFile& file) const;
   void report(const FoundVerdict& verdict);
   void place(TrackedFile& file, const FoundFile& at, const FoundFiles& later);
