@@ -41,7 +41,8 @@ struct Reading {
 /// Starts afresh.
 void watch();
 [[nodiscard]] bool is_watched();
-/// `progress`: records were settled since the last reading. `now_ms` is of the steady clock.
+/// `progress`: records were written, processed or dead-lettered since the last reading.
+/// `now_ms` is of the steady clock.
 [[nodiscard]] Reading read(bool progress, std::int64_t now_ms);
 
 }  // namespace spool::job_pulse

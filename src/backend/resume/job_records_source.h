@@ -10,7 +10,8 @@ namespace spool {
 class JobRecordsSource {
  public:
   virtual ~JobRecordsSource() = default;
-  /// Returns the saved copy of each job. Fails with Errc::kDenied if this user may not read them.
+  /// Returns the saved copy of each job. Fails with Errc::kDenied if this user may not read them,
+  /// or if the native client cannot be used.
   [[nodiscard]] virtual Result<ReplicatedJobs> read() = 0;
   /// Returns a topic's current ID, or nullopt if the ID is not known. Fails with Errc::kNotFound if
   /// the topic is missing. Call read() first.

@@ -57,7 +57,7 @@ class TopicFinder {
 
   /// Adds a topic as if discover() had found it, as when a group assigns an unknown partition.
   [[nodiscard]] Result<void> add(const TopicInfo& topic);
-  /// Removes a deleted topic. The next poll() looks for a new topic of that name.
+  /// Removes a deleted topic. A later poll() can find a new topic of that name.
   void forget(const std::string& topic);
 
  private:

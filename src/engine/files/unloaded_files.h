@@ -31,7 +31,7 @@ class UnloadedFiles {
   /// Adds the non-empty files that the arguments match now and that the resume file does not
   /// account for, and saves the list. Call it after a failed attempt has closed the resume file. It
   /// does nothing while another run has the lock. If the list cannot be written, the call still
-  /// succeeds, and puts the error in `unsaved`.
+  /// succeeds. It puts the error in `unsaved`, unless the folder is missing.
   [[nodiscard]] static Result<void> remember_after_failure(const FileOptions& options,
                                                            const ResumeOptions& resume,
                                                            std::optional<Error>& unsaved);
@@ -48,7 +48,7 @@ class UnloadedFiles {
   /// Replaces review() in a run that fails before its first scan. Reports and drops each file that
   /// is missing and has no renamed or copied version in its folder, and saves the list.
   [[nodiscard]] Result<void> review_missing(const FileTracker& tracker);
-  /// Returns whether the list has changed since it was read or saved.
+  /// Returns whether the list has changed since it was read, or since the last call of save().
   [[nodiscard]] bool changed() const { return changed_; }
   /// Replaces the file atomically if the list has changed, or removes it if the list is empty.
   [[nodiscard]] Result<void> save();

@@ -41,7 +41,7 @@ class CountedBadRecords {
   std::int64_t unsaved_dead_letters(const InputProgress& saved);
 
   /// Forgets the bad records of a source that was rolled back. Returns the number of dead letters
-  /// among them.
+  /// among them. The positions that earlier attempts reached count until the next begin_attempt().
   [[nodiscard]] std::int64_t forget_source(std::int32_t source);
   /// Forgets the malformed records. Call it between runs of the --cursor-from command, because each
   /// run's line numbers start again.

@@ -76,7 +76,7 @@ class StreamRun {
   void set_state(std::string path) { state_ = std::move(path); }
   [[nodiscard]] bool has_state() const { return !state_.empty(); }
   /// Returns false while a command's unwritten input, or the memory for unanswered records, is at
-  /// its limit.
+  /// its limit. After add(), only the command that got the record counts, until the next pump().
   [[nodiscard]] bool has_room() const {
     return !backlogged_ && unanswered_bytes_ <= kUnansweredBytesMax;
   }
@@ -94,7 +94,7 @@ class StreamRun {
   /// Starts the commands that have input, writes to them, and emits their answers to `on_answer`.
   /// If `on_answer` is null, no output is read. With --tagged, an untagged line goes to standard
   /// error. A command's failure is no error here, and shows in failure(). The errors are:
-  /// - the callback's error;
+  /// - the callback's error, or a failure to start a command or to read its output;
   /// - Errc::kCancelled for a repeated or unknown tag;
   /// - Errc::kTooLarge for a line over 384 MiB.
   [[nodiscard]] Result<void> pump(const OnAnswer& on_answer);
