@@ -120,15 +120,12 @@ def test_an_option_taken_for_a_name_is_reported(root):
         assert f"'--follow' is taken as the value of {option}" in said, said
 
 
-def test_a_stage_into_fewer_partitions_advises_exact_times(root):
+def test_a_stage_into_fewer_partitions_is_silent(root):
     for at in locations(root):
         piped(*at, "produce", "t", "--partitions", "3", "-p", "0", stdin="a\n")
-        for group, options, advised in (("new", "--stream --exec cat --to one", False),
-                                        ("a", "--stream --exec cat --to one", True), ("b", "--to one", True),
-                                        ("b", "--to one", False), ("c", "--to three", False),
-                                        ("d", "--exec cat --to one", False), ("e", "-p 0 --to one", False)):
-            said = piped(*at, "consume", "t", "-g", group, *options.split()).stderr
-            assert ("--during" in said) == advised, (options, said)
+        for group, options in ("new", "--stream --exec cat"), ("a", "--stream --exec cat"), ("b", ""):
+            said = piped(*at, "consume", "t", "-g", group, "--to", "one", *options.split()).stderr
+            assert not said, (options, said)
 
 
 if __name__ == "__main__":
