@@ -44,7 +44,7 @@ Result<void> CursorLoader::run() {
   target_.numbers->add(0);
   const auto begin_output = [this] {
     begin_input({}, {});
-    decoder_.begin({});
+    decoder_.begin_output();
     target_.numbers->select(0);
   };
   const auto goes_on = [this] {

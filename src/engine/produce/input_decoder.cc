@@ -9,8 +9,7 @@ namespace spool {
 namespace {
 
 /// Reads the input again from its start. Returns false only if it is a file and not valid UTF-8.
-bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decoding) {
-  const std::string path = name.empty() ? "/dev/stdin" : name;
+bool may_be_utf8_file(const std::string& path, const FileText::Decoding& decoding) {
   const auto version = version_of(path);
   if (!version) return true;
   const auto file = OpenFile::open(path, version->id);
@@ -28,8 +27,15 @@ bool may_be_utf8_file(const std::string& name, const FileText::Decoding& decodin
 
 void InputDecoder::begin(const std::string& name) {
   decoder_ = TextDecoder(options_.decoding(framer_, !name.empty()));
-  name_ = name;
+  subject_ = name.empty() ? "standard input" : "'" + name + "'";
+  path_ = name.empty() ? "/dev/stdin" : name;
   has_warned_ = false;
+}
+
+void InputDecoder::begin_output() {
+  begin({});
+  subject_ = "the command's output";
+  path_.clear();
 }
 
 void InputDecoder::convert(Buffer& text, std::size_t from, bool eof) {
@@ -40,13 +46,13 @@ void InputDecoder::convert(Buffer& text, std::size_t from, bool eof) {
 void InputDecoder::warn() {
   if (const std::string problem = decoder_.doubt();
       !problem.empty() && !std::exchange(has_warned_, true))
-    reporter_.warning(
-        fmt::format("{} {}", name_.empty() ? "standard input" : "'" + name_ + "'", problem));
+    reporter_.warning(fmt::format("{} {}", subject_, problem));
 }
 
 void InputDecoder::end() {
   if (!holds_warning()) return;
-  if (!may_be_utf8_file(name_, {options_.decompresses, options_.decoding(framer_, true)}))
+  if (!path_.empty() &&
+      !may_be_utf8_file(path_, {options_.decompresses, options_.decoding(framer_, true)}))
     decoder_.rule_out_utf8();
   warn();
 }

@@ -9,15 +9,17 @@
 
 namespace spool {
 
-/// For each input, call begin(), and then convert() after each read. Call end() when reading stops.
-/// The decoder borrows `framer` and `options`, and is not thread-safe.
+/// For each input, call begin() or begin_output(), and then convert() after each read. Call end()
+/// when reading stops. The decoder borrows `framer` and `options`, and is not thread-safe.
 class InputDecoder {
  public:
   InputDecoder(const Framer& framer, const ProduceOptions& options, Reporter reporter)
       : framer_(framer), options_(options), reporter_(std::move(reporter)) {}
 
-  /// Begins an input. `name` is empty for standard input and for a command's output.
+  /// Begins the file `name`, or standard input if `name` is empty.
   void begin(const std::string& name);
+  /// Begins the output of a command.
+  void begin_output();
   /// Converts the bytes of `text` from index `from` on, in place. `eof` says that the input ends
   /// here. Warns if the encoding seems wrong, unless the warning is held back.
   void convert(Buffer& text, std::size_t from, bool eof);
@@ -39,7 +41,8 @@ class InputDecoder {
   const ProduceOptions& options_;
   const Reporter reporter_;
   TextDecoder decoder_;
-  std::string name_;
+  std::string subject_;  ///< This is what a warning calls the input.
+  std::string path_;     ///< The input can be opened again by this path, unless it is empty.
   bool has_warned_ = false;
 };
 

@@ -206,6 +206,12 @@ def test_a_restore_takes_the_cursor_back(root):
     equal((feed(run, [2, 3]), run("consume t --jq .c")), ("1", ["1", "2", "3"]))
 
 
+def test_a_doubtful_encoding_is_blamed_on_the_command(root):
+    run = Shell(root)
+    run(f"""{JOB} --encoding latin1 -- echo '{{"c":1,"name":"Zo\u00eb"}}'""")
+    assert "the command's output has text that is valid UTF-8" in run.said, run.said
+
+
 def test_endless_command(root):
     run = Shell(root)
     run("topics create t")
