@@ -240,7 +240,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endforeach()
   math(EXPR spool_backup_schedules "${spool_schedules} * 2 / 5")
   spool_simulation(backups ${spool_backup_schedules} spool_writer_sim --backups)
-  foreach(seed 1693 2273 3284 6105 10235)
+  foreach(seed 417 1693 2273 3284 6105 10235)
     spool_test(sim.backups_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --backups ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()

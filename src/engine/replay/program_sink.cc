@@ -32,7 +32,9 @@ Result<void> ProgramSink::start() {
                                  options_.result_schemas.value_schema ? std::nullopt : record.value,
                                  record.headers});
     };
-  return program_.start(std::move(job));
+  TRY(program_.start(std::move(job)));
+  dead_letters_.on_program_started();
+  return {};
 }
 
 Result<bool> ProgramSink::accept(ReplaySource& source, const RecordView& decoded) {

@@ -50,6 +50,12 @@ bool ReplayDeadLetters::has_uncounted() const {
   return end_ && counters_.totals().dead_lettered > counted_;
 }
 
+void ReplayDeadLetters::on_program_started() {
+  if (!has_uncounted()) return;
+  counted_ = counters_.totals().dead_lettered;
+  file_->set_value(SavedFact::Kind::kDeadLettersEnd, end_);
+}
+
 /// Lets the next checkpoint say how far the topic has come, for check_dead_letters().
 void ReplayDeadLetters::remember_end() {
   if (!has_uncounted()) return;

@@ -52,6 +52,9 @@ class ReplayDeadLetters {
   ///
   /// Saves a checkpoint at once if a broker refused the record, or if 4 MiB are held.
   [[nodiscard]] Result<void> add(ReplaySource& source, const BadRecord& bad);
+  /// Call this once the user's program has started. Its start counts the dead letters among an
+  /// interrupted run's sealed results, which that run has stored and open() has already seen.
+  void on_program_started();
   /// Returns whether storing dead letters has failed, after which every checkpoint fails.
   [[nodiscard]] bool failed() const { return !status_; }
 
