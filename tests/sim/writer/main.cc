@@ -8,6 +8,7 @@
 /// schedule.h describes those of --sources, --targets, --refusals, --transactions, --backups,
 /// --stages and --markers.
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <csignal>
@@ -29,9 +30,15 @@ namespace {
 /// So many seeds apart, a schedule is run twice to check that it repeats.
 constexpr std::uint64_t kRepeatEvery = 50;
 
-std::mt19937_64& randomness() {
-  static std::mt19937_64 generator;  // NOLINT(cert-msc32-c,cert-msc51-cpp): seeded for each run
-  return generator;
+/// The generators that replace the system's randomness. Each run seeds them anew.
+struct Randomness {
+  explicit Randomness(std::uint64_t seed) : device(seed), ids(~seed) {}
+  std::mt19937_64 device;  ///< for std::random_device
+  std::mt19937_64 ids;     ///< for getrandom
+};
+Randomness& randomness() {
+  static Randomness generators(0);
+  return generators;
 }
 constexpr int kFailuresMax = 20;
 
@@ -61,7 +68,15 @@ extern "C" int socket(int /*domain*/, int /*type*/, int /*protocol*/) noexcept {
 /// Results without keys go to random partitions, which must follow the seed too.
 // NOLINTNEXTLINE(cert-dcl58-cpp,bugprone-reserved-identifier): replaces the library's
 std::random_device::result_type std::random_device::_M_getval() {
-  return static_cast<result_type>(randomness()());
+  return static_cast<result_type>(randomness().device());
+}
+
+/// IDs must follow the seed too, because they decide the order of some files.
+// NOLINTNEXTLINE(bugprone-reserved-identifier): the linker chooses the name
+extern "C" ssize_t __wrap_getrandom(void* out, std::size_t size, unsigned /*flags*/) {
+  std::generate_n(static_cast<char*>(out), size,
+                  [] { return static_cast<char>(randomness().ids()); });
+  return static_cast<ssize_t>(size);
 }
 
 int main(int argc, char** argv) {
@@ -100,9 +115,9 @@ int main(int argc, char** argv) {
   const auto began = std::chrono::steady_clock::now();
   for (; seed < first + count && broken < kFailuresMax; ++seed) {
     crash_line = fmt::format("seed {}: crashed\n", seed);
-    randomness().seed(seed);
+    randomness() = Randomness(seed);
     Outcome outcome = run(seed, trace, folder);
-    randomness().seed(seed);
+    randomness() = Randomness(seed);
     if (!trace && seed % kRepeatEvery == 0 && run(seed, false, folder).digest != outcome.digest)
       outcome.broken = "the schedule does not repeat";
     ++endings[{outcome.job, outcome.ending}];
