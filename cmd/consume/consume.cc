@@ -592,7 +592,8 @@ void ConsumeLoop::explain_early_exit(bool cut_short) {
       {level,
        fmt::format("the downstream process exited early; {} has committed {}", holder,
                    fmt::join(places, ", ")),
-       {"that includes any records that it read and did not use; -c N consumes exactly N"}});
+       {fmt::format("that includes any records that it read and did not use{}",
+                    options_.count ? "" : "; -c N consumes exactly N")}});
 }
 
 /// Finishes the sink, commits the final offsets and leaves the group.

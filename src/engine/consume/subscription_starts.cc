@@ -187,6 +187,8 @@ Result<void> Subscription::record_assignment(const Starts& starts,
   for (auto& [at, entry] : before)
     if (topic_ids_.contains(at.topic)) entry.topic_id = topic_ids_.at(at.topic);
   TRY(move_recorder->assigned(before, chosen));
+  // The way back to a target would rewind the other application too.
+  if (consumer_.warned_of_foreign_group()) return {};
   std::set<std::string> topics;
   for (const ConsumedPartition& p : partitions_)
     topics.insert(p.at().topic);

@@ -99,8 +99,11 @@ def test_a_run_that_commits_warns_once(root):
         equal(error_of(Client(server).ask(OFFSET_COMMIT, 7, commit_body("t", 1, partition=partition))), 0)
     where = ("-b", server.address, QUICK_REBALANCE)
     start_member(*where, "-Xclient.id=billing")
-    said = run_ok("consume", "t", "-g", "g", "-c", "1", *where, XDG_STATE_HOME=root + "/state").stderr
-    equal((said.count("warning:"), "is in use by another application" in said), (1, True))
+    spool(root, "topics", "create", "out")
+    for target in (), ("--to", "out"):
+        spool(root, "produce", "t", "--partitioner", "rr", input=b"5\n6\n")
+        said = run_ok("consume", "t", "-g", "g", "-c", "1", *target, *where, XDG_STATE_HOME=root + "/state").stderr
+        equal((said.count("warning:"), "is in use by another application" in said), (1, True))
 
 
 if __name__ == "__main__":
