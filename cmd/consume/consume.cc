@@ -588,12 +588,11 @@ void ConsumeLoop::explain_early_exit(bool cut_short) {
     places.resize(kPlacesShownMax - 1);
     places.push_back(fmt::format("and {} more partitions", all - places.size()));
   }
-  console().report(
-      {level,
-       fmt::format("the downstream process exited early; {} has committed {}", holder,
-                   fmt::join(places, ", ")),
-       {fmt::format("that includes any records that it read and did not use{}",
-                    options_.count ? "" : "; -c N consumes exactly N")}});
+  console().report({level,
+                    fmt::format("the downstream process exited early; {} has committed {}", holder,
+                                fmt::join(places, ", ")),
+                    {fmt::format("that includes any records that it read and did not use{}",
+                                 options_.count ? "" : "; -c N consumes exactly N")}});
 }
 
 /// Finishes the sink, commits the final offsets and leaves the group.
