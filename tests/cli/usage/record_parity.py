@@ -144,7 +144,7 @@ SITUATIONS = [
 DOCUMENTED = [
     ("spool-json.7", "skip such a record with a warning",
      Difference("where, .*: default", READERS, ends([A, B]))),
-    ("spool-json.7", "`--strict` still stops consume and replay at them",
+    ("spool-json.7", "In consume and replay, `--strict` overrides this for `--where`",
      Difference("where, .*: strict letters", READERS, ends([A], status=5))),
     ("spool-produce.1", "filters out empty and whitespace-only values without an error",
      Difference("blank, where", "produce", ends([A, B]))),
