@@ -278,6 +278,9 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
       USES_BACKEND
       PUBLIC spool_cmd_headers spool_files spool_jq spool_schema spool_backup spool_quorum
       PRIVATE simdjson::simdjson)
+    # Its local names would shadow those of offset_spec.cc, which is otherwise in another library.
+    set_source_files_properties(../src/engine/programs/shell_pipeline.cc
+      PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     target_link_libraries(spool_fuzz_targets PRIVATE spool_fuzz_parsers)
     add_executable(spool_libfuzzer fuzz/libfuzzer.cc)
     spool_compile_as(backend_cold spool_libfuzzer)
