@@ -225,6 +225,12 @@ sort -nu a b | cmp - <(seq 300000) || fail 'not each record'
 # Two that wait for each other's last commit.
 (
 	read -r _ <go
+	# A slow reader keeps the first member from finishing before it has noticed the second.
+	for _ in $(seq 100); do
+		[ ! -s b ] || break
+		head -c 16384
+		sleep 0.02
+	done
 	cat
 ) <blocked >a &
 reader=$!
