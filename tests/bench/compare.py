@@ -15,6 +15,9 @@ import tempfile
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+from checksums import crc32c  # noqa: E402
+
 ATTEMPTS = 3
 USAGE_STATUS = 2
 
@@ -65,6 +68,20 @@ LOCAL_WORKLOADS = {
 SCHEMA = '{"type":"record","name":"Row","fields":[{"name":"key","type":"string"},{"name":"text","type":"string"}]}'
 
 
+def repeat_first_move(history, size):
+    """A history of about `size` bytes. Each copy gets its own number, because spool cuts a history by numbers."""
+    head, *lines = history.splitlines(keepends=True)
+    fields = [line.rstrip(b"\n").split(b" ", 2) for line in lines]
+    entries = [entry for _, number, entry in fields if number == fields[0][1]]
+    out, number = bytearray(head), 0
+    while len(out) < size:
+        number += 1
+        for entry in entries:
+            covered = b"%d %s" % (number, entry)
+            out += b"%08x %s\n" % (crc32c(covered), covered)
+    return bytes(out)
+
+
 class Installation:
     """A binary with its own log directory, which serve() puts behind a broker."""
 
@@ -95,8 +112,7 @@ class Installation:
             self.time("spool consume large -g long-lived -c 1")
         for folder, _, names in os.walk(self.environment["HOME"]):
             for path in (Path(folder, name) for name in names if name.startswith("spool.history.")):
-                head, run = path.read_bytes().split(b"\n", 1)
-                path.write_bytes(head + b"\n" + run * (1_800_000 // len(run)))
+                path.write_bytes(repeat_first_move(path.read_bytes(), 1_800_000))
 
     def lacks(self, command):
         try:
