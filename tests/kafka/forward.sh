@@ -13,19 +13,23 @@ unset SPOOL_DIR
 unread_records() {
 	spool consume state -b "$broker" -g half --commit never -F '%p %k %T %v\n' | sort -s -k 1,1
 }
+# The topic has 602 keys. Once each has one record, the log cleaner cannot change what is compared.
 compacted() {
-	[ "$(spool consume state -b "$broker" | wc -l)" -lt 1000 ]
+	[ "$(spool consume state -b "$broker" | wc -l)" -eq 602 ]
 }
 
 kafka_start
-spool topics create state -b "$broker" -p 2 -c cleanup.policy=compact -c segment.ms=100 \
+spool topics create state -b "$broker" -p 2 -c cleanup.policy=compact -c segment.ms=1 \
 	-c min.cleanable.dirty.ratio=0.01
 for round in 1 2 3 4 5 6; do
 	seq 300 | awk -v r=$round '{ print "k" ($1 % 5 ? $1 : r "-" $1) ":" r "." $1 }' |
 		spool produce state -b "$broker" -K: --transaction
 done
+# Kafka never compacts the active segment, and rolls it only when a later record arrives.
+for partition in 0 1; do
+	spool produce state -b "$broker" -p $partition -k "last$partition" --value 0
+done
 eventually 120 compacted
-spool topics alter state -b "$broker" -c min.compaction.lag.ms=86400000 >/dev/null
 spool consume state -b "$broker" -g half -c 211 >/dev/null
 spool replay state -b "$broker" --verbatim --to-dir backup --groups half
 unread_records >want
