@@ -116,6 +116,7 @@ bool Input::readable_now() {
 }
 
 std::size_t Input::left_in_pipe() const {
+  if (regular_ || unpacker_) return 0;
   int bytes = 0;
   return ::ioctl(fd_, FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }

@@ -35,7 +35,7 @@ class Input {
   [[nodiscard]] bool readable_now();
   /// Whether the input is an uncompressed pipe with room for what its writer adds during a pause.
   [[nodiscard]] bool is_wide_pipe() const { return is_wide_pipe_ && !unpacker_; }
-  /// The bytes that the open pipe holds.
+  /// The bytes that the open pipe holds. Returns 0 for a regular file, and for compressed input.
   [[nodiscard]] std::size_t left_in_pipe() const;
   /// Waits for `set`, and for a signal. `input` false: not for the input.
   [[nodiscard]] Event wait(WaitSet& set, bool input);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <poll.h>
+#include <utility>
 
 namespace spool {
 namespace {
@@ -25,12 +26,13 @@ void InputWaiter::on_read(std::string_view fresh) {
       !options_.report && !options_.tee && !options_.rate && !options_.program.has_program();
   const bool trickles = input_.is_wide_pipe() && fresh.size() < kSmallReadBytes &&
                         exceeds_one_record(fresh, options_.framing.delimiter);
-  pause_ = may_pause && trickles ? Pause::kDue : Pause::kNone;
+  pause_is_due_ = may_pause && trickles;
 }
 
-bool InputWaiter::signalled_after_pause() {
-  return pause_ == Pause::kDone && pending_signal() != 0 && output_problem() == 0 &&
-         !downstream_.failed();
+bool InputWaiter::wants_rest_of_pipe() {
+  if (options_.program.has_program() || options_.producer.transactional || options_.rate)
+    return false;
+  return pending_signal() != 0 && output_problem() == 0 && !downstream_.failed();
 }
 
 bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {
@@ -53,11 +55,8 @@ bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {
     if (timeout >= 0) set.at_most(timeout);
     set.add(watch_fd);
     downstream_.prepare_wait(set);
-    const bool pauses = pause_ == Pause::kDue;
-    if (pauses) {
-      set.at_most(kInputPauseMs);
-      pause_ = Pause::kDone;
-    }
+    const bool pauses = std::exchange(pause_is_due_, false);
+    if (pauses) set.at_most(kInputPauseMs);
     const Input::Event event = input_.wait(set, !tracked && !pauses);
     pollfd watch{watch_fd, POLLIN, 0};
     if (tracked ? ::poll(&watch, 1, 0) > 0

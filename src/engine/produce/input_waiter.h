@@ -54,10 +54,10 @@ class InputWaiter {
   /// - with --rate, which has its own pauses;
   /// - with a program, which after a signal would not take the records that have gathered.
   void on_read(std::string_view fresh);
-  /// Returns true if a signal is the only reason to stop, and wait() has paused since the last
-  /// read. The caller should then read the pipe once more, to store what was written before the
-  /// signal.
-  [[nodiscard]] bool signalled_after_pause();
+  /// Returns whether the caller should read the pipe once more, to store what was written before a
+  /// signal. Returns false if there is another reason to stop, or if those records would not be
+  /// stored: a signal stops a program and aborts a transaction, and --rate forbids the burst.
+  [[nodiscard]] bool wants_rest_of_pipe();
   /// Starts --linger, unless an earlier record is still waiting for its flush.
   void on_record() {
     if (options_.producer.linger_ms && flush_at_ms_ == 0)
@@ -75,9 +75,6 @@ class InputWaiter {
   }
 
  private:
-  /// The state of the pause after the last read: not needed, still to come, or taken.
-  enum class Pause { kNone, kDue, kDone };
-
   void flush() {
     if (downstream_.flush()) flush_at_ms_ = 0;
   }
@@ -90,7 +87,7 @@ class InputWaiter {
   std::int64_t flush_at_ms_ = 0;    ///< The end of --linger, or 0 if no record waits.
   std::int64_t last_input_ms_ = 0;  ///< The start of --timeout.
   std::int64_t rate_start_ms_ = 0;  ///< The time of the first record, for --rate.
-  Pause pause_ = Pause::kNone;
+  bool pause_is_due_ = false;       ///< The next wait() begins with a pause.
   bool timed_out_ = false;
   int tee_errno_ = 0;
 };

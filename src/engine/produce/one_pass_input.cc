@@ -118,12 +118,12 @@ Result<bool> OnePassInput::parse_fresh(std::size_t from, bool eof) {
   return goes_on;
 }
 
-/// Parses what the pipe holds now, which spool would have read before the signal but for its pause.
+/// Parses what the pipe holds after a signal, because its writer will not send that text again.
 Result<void> OnePassInput::parse_rest_of_pipe() {
   const std::size_t before = buffer_.size();
   const std::size_t bytes = input_.left_in_pipe();
   if (bytes == 0) return {};
-  TRY(input_.read_within(buffer_, bytes));
+  TRY(input_.read(buffer_, bytes));
   TRY(parse_fresh(before, false));
   if (loader_.count_reached()) buffer_.clear();  // The rest is unwanted, not an unfinished record.
   return {};
@@ -138,7 +138,7 @@ Result<bool> OnePassInput::read_file() {
   for (;;) {
     TRY_ASSIGN(const bool is_readable, wait_for_text());
     if (!is_readable || waiter_.must_stop()) {
-      if (waiter_.signalled_after_pause()) TRY(parse_rest_of_pipe());
+      if (waiter_.wants_rest_of_pipe()) TRY(parse_rest_of_pipe());
       return false;
     }
     if (send_in_bulk()) continue;
