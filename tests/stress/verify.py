@@ -143,9 +143,14 @@ class Stress:
             copy = os.path.join(self.root, f"copy-{number}")
             # What is deleted while cp is on its way to it is no failure.
             with self.copying:
-                subprocess.run(["cp", "-a", self.log, copy], stderr=subprocess.DEVNULL, check=False)
-            self.check_copy(copy)
-            self.counted("copies")
+                said = subprocess.run(["cp", "-a", self.log, copy], env=self.environ, text=True,
+                                      stderr=subprocess.PIPE, check=False).stderr
+            # A trim that overtakes cp can leave a real gap in the copy. cp then names the segment.
+            if ".log'" in said:
+                self.counted("incomplete copies")
+            else:
+                self.check_copy(copy)
+                self.counted("copies")
             if not self.failures:
                 shutil.rmtree(copy)
 
