@@ -99,7 +99,6 @@ bool OnePassInput::send_in_bulk() {
 Result<bool> OnePassInput::parse_fresh(std::size_t from, bool eof) {
   TRY(reject_truncated_line(from));
   const std::string_view fresh = buffer_.text().substr(from);
-  if (!fresh.empty() && !std::exchange(inspected_, true)) loader_.inspect(input_.name(), fresh);
   // The input after -c is given back to its next reader, so -T must not copy that part.
   std::string held;
   if (options_.tee && options_.count && input_.gives_back()) {
@@ -108,6 +107,8 @@ Result<bool> OnePassInput::parse_fresh(std::size_t from, bool eof) {
     tee(fresh);
   }
   decoder_.convert(buffer_, from, eof);
+  if (buffer_.size() > from && !std::exchange(inspected_, true))
+    loader_.inspect(input_.name(), buffer_.text().substr(from));
   auto goes_on = parse_buffer(buffer_.size(), eof);
   if (goes_on == false && loader_.count_reached()) {
     const std::size_t rest = decoder_.text().input_bytes(buffer_.text());

@@ -45,6 +45,17 @@ for framing in -w -0 '-D\n'; do
 	expect_ok
 done
 
+# The NUL bytes of a wide encoding are gone after the conversion, so they show no binary data.
+seq 3 | iconv -t UTF-16 >marked
+run spool produce wide marked
+expect_ok
+for encoding in UTF-16LE UTF-32BE; do
+	seq 3 | iconv -t $encoding >unmarked
+	run spool produce wide --encoding $encoding <unmarked
+	expect_ok
+done
+expect_eq 123123123 "$(spool consume wide -D '')"
+
 echo '[{"a": 1}]' | gzip >values.gz
 spool produce values values.gz --input json --source-header
 run spool consume values -F '%h %v\n'
