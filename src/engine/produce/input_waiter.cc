@@ -32,7 +32,7 @@ void InputWaiter::on_read(std::string_view fresh) {
 bool InputWaiter::wants_rest_of_pipe() {
   if (options_.program.has_program() || options_.producer.transactional || options_.rate)
     return false;
-  return pending_signal() != 0 && output_problem() == 0 && !downstream_.failed();
+  return pending_signal() != 0 && !downstream_.failed();
 }
 
 bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {

@@ -55,8 +55,8 @@ class InputWaiter {
   /// - with a program, which after a signal would not take the records that have gathered.
   void on_read(std::string_view fresh);
   /// Returns whether the caller should read the pipe once more, to store what was written before a
-  /// signal. Returns false if there is another reason to stop, or if those records would not be
-  /// stored: a signal stops a program and aborts a transaction, and --rate forbids the burst.
+  /// signal. Returns false if the Downstream has failed, or if those records would not be stored:
+  /// a signal stops a program and aborts a transaction, and --rate forbids the burst.
   [[nodiscard]] bool wants_rest_of_pipe();
   /// Starts --linger, unless an earlier record is still waiting for its flush.
   void on_record() {

@@ -46,11 +46,15 @@ Result<void> OnePassInput::reject_truncated_line(std::size_t from) {
              .hints = {"put it in a file, or pipe it to spool"}});
 }
 
-/// Copies input to stdout. If that fails, this input is still stored, but no more is read.
+/// Copies input to stdout. If that fails, this input is still stored, but the load stops. Nothing
+/// is copied after a failure, so the copy has no gap.
 void OnePassInput::tee(std::string_view text) {
-  if (!options_.tee || text.empty() || write_shown(text)) return;
-  waiter_.remember_tee_errno(errno);
-  tee_lost_ = text.size();
+  if (!options_.tee || text.empty()) return;
+  if (tee_lost_ == 0) {
+    if (write_shown(text)) return;
+    waiter_.remember_tee_errno(errno);
+  }
+  tee_lost_ += text.size();
 }
 
 /// Parses the records in the first `bytes` of the buffer, and removes their text.

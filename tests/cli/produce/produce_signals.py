@@ -170,12 +170,9 @@ def stuck_tee(log):
     os.close(w)
     eventually(lambda: unread(r) >= 60_000, "-T")
     wait_idle(child)
-    taken = len(lines) - unread(stdin)
     said = end(child, signal.SIGTERM, "-T")
     check("stdout is blocked" in said, f"-T: {said!r}")
-    whole = lines[:taken].count(b"\n")
-    check(log.values("tee") == lines.splitlines()[:whole],
-          f"-T: {whole} lines were read, {len(log.values('tee'))} are stored")
+    check(log.values("tee") == lines.splitlines(), f"-T: {len(log.values('tee'))} lines are stored")
     for fd in (stdin, feeder, r):
         os.close(fd)
 

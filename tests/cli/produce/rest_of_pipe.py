@@ -6,8 +6,10 @@ With a program, --rate or --transaction, the unread lines stay in the pipe. $SPO
 import ctypes
 import fcntl
 import gzip
+import itertools
 import os
 import random
+import select
 import signal
 import socket
 import subprocess
@@ -24,11 +26,11 @@ def lines(first, count):
     return b"".join(b"line %d\n" % n for n in range(first, first + count))
 
 
-def start(root, topic, *options, stdin=subprocess.DEVNULL):
+def start(root, topic, *options, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL):
     """Returns once produce waits for input."""
     spool(root, "topics", "create", topic)
     place = () if "-b" in options else ("-d", root)
-    child = subprocess.Popen([SPOOL, "produce", topic, *place, *options], stdin=stdin, stdout=subprocess.DEVNULL,
+    child = subprocess.Popen([SPOOL, "produce", topic, *place, *options], stdin=stdin, stdout=stdout,
                              stderr=subprocess.PIPE)
     Server.running.append(child)
     wait_idle(child)
@@ -71,6 +73,19 @@ def test_a_signal_does_not_overtake_the_input(root):
         write_unread(child, sink, lines(0, 30_000))
         equal(interrupt(child, SIGNALS[n % 2]), b"")
         expect_lines(root, f"t{n}", 30_000)
+
+
+def test_a_stalled_reader_of_stdout_costs_no_line(root):
+    for n, (place, option) in enumerate(itertools.product(((), ("-b", Server(root).address)), ("-T", "--report"))):
+        source, sink = os.pipe()
+        stalled, stdout = os.pipe()
+        fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 1024 * KIB)
+        child = start(root, f"t{n}", *place, option, stdin=source, stdout=stdout)
+        os.write(sink, lines(0, 90_000))
+        assert select.select([stalled], [], [], PATIENCE)[0], "no output"
+        wait_idle(child)
+        assert b"stdout is blocked" in interrupt(child, signal.SIGTERM)
+        expect_lines(root, f"t{n}", 90_000)
 
 
 def test_a_socket_is_read_like_a_pipe(root):
