@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """verify, over and over, beside writers that roll segments and are killed, trims, and topics that
-are deleted and made again; and of copies that `cp -a` makes meanwhile.
+are deleted and made again; and of copies that `cp -a` makes beside the writers.
 
 It never finds damage and never fails. In a copy it finds torn ends at most; every partition of the
 copy reads as a prefix, from its start to its end without a gap, and a writer goes on there.
@@ -109,20 +109,22 @@ class Stress:
         rng = random.Random(self.seed * 10 + 7)
         while self.going():
             time.sleep(rng.uniform(0, 0.2))
-            if rng.random() < 0.5:
-                self.run((0, 1, 3), "topics", "trim", TRIMMED, "-y", "-q", "-o",
-                         rng.choice(("-1", "-500", "-5000", "end", "+100")))
-                self.counted("trims")
-            elif rng.random() < 0.7:
-                self.run((0, 3), "topics", "trim", ROLLED, "-y", "-q", "-o", "-10")
-                self.counted("trims")
-            else:
-                # Not beside cp: a copy could have the list of topics of before and folders of after.
-                with self.copying:
+            # These commands delete and replace files, so they never run beside cp. A copy could
+            # otherwise miss a segment, have both a segment and its replacement, or have the old
+            # list of topics with the new folders.
+            with self.copying:
+                if rng.random() < 0.5:
+                    self.run((0, 1, 3), "topics", "trim", TRIMMED, "-y", "-q", "-o",
+                             rng.choice(("-1", "-500", "-5000", "end", "+100")))
+                    self.counted("trims")
+                elif rng.random() < 0.7:
+                    self.run((0, 3), "topics", "trim", ROLLED, "-y", "-q", "-o", "-10")
+                    self.counted("trims")
+                else:
                     self.run((0, 3), "topics", "delete", FLEETING, "-y")
                     self.run((0, 4), "topics", "create", FLEETING, "-p", "2", "-c",
                              "segment.bytes=1048576")
-                self.counted("deleted and made again")
+                    self.counted("deleted and made again")
 
     def verify(self):
         while self.going():
@@ -143,14 +145,9 @@ class Stress:
             copy = os.path.join(self.root, f"copy-{number}")
             # What is deleted while cp is on its way to it is no failure.
             with self.copying:
-                said = subprocess.run(["cp", "-a", self.log, copy], env=self.environ, text=True,
-                                      stderr=subprocess.PIPE, check=False).stderr
-            # A trim that overtakes cp can leave a real gap in the copy. cp then names the segment.
-            if ".log'" in said:
-                self.counted("incomplete copies")
-            else:
-                self.check_copy(copy)
-                self.counted("copies")
+                subprocess.run(["cp", "-a", self.log, copy], stderr=subprocess.DEVNULL, check=False)
+            self.check_copy(copy)
+            self.counted("copies")
             if not self.failures:
                 shutil.rmtree(copy)
 
