@@ -41,6 +41,10 @@ class Scene:
                              *flags)
         self.proxy.broker_port = self.broker.port
 
+    def stop_broker(self):
+        self.proxy.broker_port = 0  # another test may get the port
+        self.broker.stop()
+
     def spool(self, *args, status=0, text=""):
         done = subprocess.run([SPOOL, *args], cwd=self.root, env=self.environ, input=text, text=True,
                               capture_output=True, timeout=3 * TIMEOUT)
@@ -170,12 +174,12 @@ def lost_tail(s):
     s.append(1)
     s.serve()
     s.spool(*s.load())
-    s.broker.stop()
+    s.stop_broker()
     s.copy("hub", "earlier")
     s.serve()
     s.append(2)
     s.spool(*s.load())
-    s.broker.stop()
+    s.stop_broker()
     s.copy("earlier", "hub")
     s.serve()
     assert "now ends at 2" in s.spool(*s.load(), status=4).stderr
@@ -245,7 +249,7 @@ def overtaken_at_the_start(s):
 
 def follower_outlasts(s):
     s.serve(*BRIEF_IDS)
-    s.broker.stop()
+    s.stop_broker()
     s.append("a")
     loader = s.start(*s.load("-f"))
     until(lambda: "trying again" in s.said())
