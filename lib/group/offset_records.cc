@@ -15,7 +15,10 @@ namespace {
 constexpr std::int16_t kFlexibleFrom = 4;
 constexpr std::int16_t kVersionMax = 4;
 constexpr std::int16_t kVersionWritten = 3;
+constexpr std::int16_t kVersionWithExpiry = 1;
 constexpr std::size_t kUuidBytes = 16;
+constexpr std::uint64_t kTopicIdTag = 0;
+constexpr std::uint64_t kExpireTimeTag = 10'000;
 
 /// Fields one after the other; the first that does not fit makes all later ones empty, and ok() is
 /// asked once.
@@ -213,7 +216,9 @@ Result<OffsetValue> decode_offset_value(std::string_view value) {
   out.commit_time = TimestampMs(in.integer<std::int64_t>());
   if (version == 1) out.expire_time = TimestampMs(in.integer<std::int64_t>());
   in.tags([&](std::uint64_t tag, std::string_view raw) {
-    if (tag == 0 && raw.size() == kUuidBytes) out.topic_id = raw;
+    if (tag == kTopicIdTag && raw.size() == kUuidBytes) out.topic_id = raw;
+    if (tag == kExpireTimeTag && raw.size() == sizeof(std::int64_t))
+      out.expire_time = TimestampMs(load_be<std::int64_t>(as_bytes(raw).data()));
   });
   if (!in.at_end()) return malformed("a committed offset");
   return out;
@@ -265,16 +270,26 @@ std::string encode_offset_key(std::string_view group, std::string_view topic,
 
 std::string encode_offset_value(const OffsetValue& value) {
   FieldWriter out;
+  const bool expires = value.expire_time != kNoTimestamp;
   if (value.topic_id.size() == kUuidBytes) {
-    constexpr std::uint8_t kTopicIdTag = 0;
     out.integer(kFlexibleFrom)
         .integer(value.offset.value())
         .integer(value.leader_epoch.value())
         .compact_string(value.metadata)
         .integer(value.commit_time.value())
-        .uvarint(1)
-        .integer(kTopicIdTag)
+        .uvarint(expires ? 2 : 1)
+        .uvarint(kTopicIdTag)
         .compact_string(value.topic_id, 0);
+    if (expires)
+      out.uvarint(kExpireTimeTag).uvarint(sizeof(std::int64_t)).integer(value.expire_time.value());
+    return out.take();
+  }
+  if (expires) {
+    out.integer(kVersionWithExpiry)
+        .integer(value.offset.value())
+        .string(value.metadata)
+        .integer(value.commit_time.value())
+        .integer(value.expire_time.value());
     return out.take();
   }
   out.integer(kVersionWritten)

@@ -18,7 +18,9 @@
 ///
 /// Version 4 of both is flexible: lengths are uvarints of length + 1, and tagged fields end each
 /// struct; tag 0 of an offset is the topic's id. A 4.3 broker writes version 4 of an offset where a
-/// client committed by topic id, and version 3 of everything else.
+/// client committed by topic id, version 1 where it asked for a retention, and version 3 of
+/// everything else. Version 1 has no topic id, so with both, spool writes version 4 and puts the
+/// expire time in tag 10000, which Kafka skips.
 
 #include <cstdint>
 #include <optional>
@@ -56,7 +58,7 @@ struct OffsetValue {
   Epoch leader_epoch{-1};
   std::string metadata;
   TimestampMs commit_time;
-  TimestampMs expire_time = kNoTimestamp;  ///< version 1 only
+  TimestampMs expire_time = kNoTimestamp;  ///< version 1, or a tag of version 4
   std::string topic_id;                    ///< version 4 only: 16 bytes, or empty
   bool operator==(const OffsetValue&) const = default;
 };
@@ -94,7 +96,8 @@ struct GroupValue {
 /// The epoch in a value of key type 3.
 [[nodiscard]] Result<std::int32_t> decode_consumer_group_epoch(std::string_view value);
 
-/// Key type 1; value version 3, with a topic id 4. Strings are at most kClassicStringMax bytes.
+/// Key type 1. The value has version 4 with a topic id, else 1 with an expire time, else 3. Strings
+/// are at most kClassicStringMax bytes.
 [[nodiscard]] std::string encode_offset_key(std::string_view group, std::string_view topic,
                                             PartitionId partition);
 [[nodiscard]] std::string encode_offset_value(const OffsetValue& value);

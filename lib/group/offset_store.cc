@@ -402,6 +402,7 @@ RawRecords offset_records(const std::string& name, const std::vector<OffsetChang
       v.metadata = c.metadata;
       v.leader_epoch = c.leader_epoch;
       v.commit_time = now;
+      v.expire_time = c.expire_time;
       if (const auto id = id_of ? id_of(c.at.topic) : std::nullopt) v.topic_id = raw_id(*id);
       value = encode_offset_value(v);
     }

@@ -45,7 +45,8 @@ struct OffsetChange {
   TopicPartition at;
   std::optional<Offset> offset;
   std::string metadata;
-  Epoch leader_epoch{-1};  ///< of the record before it, where the reader was told
+  Epoch leader_epoch{-1};                  ///< of the record before it, where the reader was told
+  TimestampMs expire_time = kNoTimestamp;  ///< a broker keeps the offset at least until then
 };
 
 /// A group as its records say it. A copy: it does not follow what is committed later.

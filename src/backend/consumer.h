@@ -61,6 +61,9 @@ struct ConsumerOptions {
   std::function<Result<void>(const std::string& partition, Offset from, Offset to,
                              const std::string& message)>
       on_loss = {};
+  /// Follows on_loss if the records were deleted after the reader, or an earlier run of its job,
+  /// had a position before them. A start that the user chose is no such position.
+  std::function<void()> on_overtaken = [] {};
 
   [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
                                   const std::string& message) const {
@@ -71,10 +74,12 @@ struct ConsumerOptions {
   }
   /// For a reader that retention has overtaken.
   [[nodiscard]] Result<void> overtaken(const std::string& partition, Offset from, Offset to) const {
-    return lose(partition, from, to,
-                partition + ": " + std::to_string(to - from) +
-                    " records were deleted before they were read, from offset " +
-                    std::to_string(from.value()));
+    TRY(lose(partition, from, to,
+             partition + ": " + std::to_string(to - from) +
+                 " records were deleted before they were read, from offset " +
+                 std::to_string(from.value())));
+    if (from < to) on_overtaken();
+    return {};
   }
 };
 
@@ -241,6 +246,9 @@ class Consumer {
   [[nodiscard]] virtual bool awaits_instance_id() const { return false; }
   /// Returns whether the consumer has reported that it waits for another member's instance ID.
   [[nodiscard]] virtual bool instance_id_is_held() const { return false; }
+  /// Returns the client ID of a live member that belongs to another application, unless this
+  /// consumer shares its client ID with a member. Call it before subscribe().
+  [[nodiscard]] virtual std::optional<std::string> foreign_member() { return std::nullopt; }
   /// Returns whether it has warned that another application uses the group. Any thread may ask.
   [[nodiscard]] virtual bool warned_of_foreign_group() const { return false; }
   /// Whether a broker may abort a transaction that takes long, and then refuses its producer.
@@ -280,7 +288,8 @@ class Consumer {
   /// the topics, and the other offsets are to be committed again.
   [[nodiscard]] virtual Result<void> commit(const PartitionOffsets& offsets,
                                             const CommitTarget& target) = 0;
-  /// Leaves the group. Errc::kConflict if a coordinator rejected the last commit.
+  /// Asks a broker to keep the offsets of the owned partitions, and leaves the group.
+  /// Errc::kConflict if a coordinator rejected the last commit.
   [[nodiscard]] virtual Result<void> close() = 0;
 };
 
