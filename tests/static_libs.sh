@@ -10,7 +10,7 @@ for command in 'produce plain --value one' 'consume plain -n 1' 'consume plain -
 	run env LD_DEBUG=files spool $command
 	expect_status 0
 	grep -q 'file=libc\.so' err || fail 'the loader lists no libraries'
-	! grep -E 'file=lib(stdc|gcc|fmt|simdjson|snappy)' err || fail "$command loads these"
+	! grep -E 'file=lib(stdc|gcc|fmt|simdjson|snappy|expat)' err || fail "$command loads these"
 done
 
 echo 'syntax = "proto3"; message U { double n = 1; repeated string s = 2; }' >u.proto

@@ -10,6 +10,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/encoding.h"
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "client/cluster/retry.h"
 #include "io/posix_fs.h"
@@ -79,7 +80,7 @@ Result<net::HttpResponse> post_grant(net::HttpClient& http, const TokenSource& s
   std::string form;
   const auto add = [&](std::string_view name, std::string_view value) {
     if (!value.empty())
-      form += fmt::format("{}{}={}", form.empty() ? "" : "&", name, net::url_escape(value));
+      form += fmt::format("{}{}={}", form.empty() ? "" : "&", name, percent_encode(value));
   };
   const bool client_assertion = source.assertion_use == Use::kClient;
   add("grant_type", source.assertion_use == Use::kGrant ? kJwtBearerGrant : "client_credentials");

@@ -8,7 +8,6 @@
 #include <simdjson.h>
 
 #include "base/shared_library.h"
-#include "format/utf8.h"
 
 #define SPOOL_SIMDJSON_ERRORS "_ZN8simdjson8internal11error_codesE"
 
@@ -68,7 +67,8 @@ internal::atomic_ptr<const implementation>& get_active_implementation() {
 }
 
 bool validate_utf8(const char* text, std::size_t size) noexcept {
-  return (size <= spool::kShortTextBytes && spool::is_ascii({text, size})) ||
+  const auto is_ascii = [](unsigned char byte) { return byte < 0x80; };
+  return (size <= spool::kShortTextBytes && std::all_of(text, text + size, is_ascii)) ||
          get_active_implementation()->validate_utf8(text, size);
 }
 

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "net/http_client.h"
+#include "base/percent_encoding.h"
 #include "net/openssl.h"
 
 namespace spool::net {
@@ -29,7 +29,7 @@ std::string Sigv4Request::query_string() const {
   // Parameters are sorted by their encoded names.
   std::map<std::string, std::string> encoded;
   for (const auto& [name, value] : query)
-    encoded[url_escape(name)] = url_escape(value);
+    encoded[percent_encode(name)] = percent_encode(value);
   std::string out;
   for (const auto& [name, value] : encoded)
     out += fmt::format("{}{}={}", out.empty() ? "" : "&", name, value);

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "io/posix_fs.h"
 #include "net/aws_sigv4.h"
@@ -162,13 +163,13 @@ Result<AwsCredentials> sts_call(const std::string& action, const HttpRequest& re
   options.ca_file = ca_bundle;
   TRY_ASSIGN(const HttpResponse response, aws_send(options, request));
   if (response.status == 200) {
-    const XmlElement root = parse_xml(response.body).value_or(XmlElement());
+    TRY_ASSIGN(const XmlElement root, parse_xml(response.body));
     const XmlElement keys = sts_child(sts_child(root, action + "Result"), "Credentials");
     return aws_returned_keys([&](const char* name) { return keys[name]; });
   }
   const auto quote = [&](const std::string& text) {
     const bool secret = !token.empty() && (text.find(token) != text.npos ||
-                                           text.find(url_escape(token)) != text.npos);
+                                           text.find(percent_encode(token)) != text.npos);
     return secret ? std::string("(redacted)") : printable(text.substr(0, 300));
   };
   const XmlElement error = sts_error(response);
@@ -185,7 +186,8 @@ Result<AwsCredentials> sts_web_identity(const AwsWebIdentity& identity,
   const std::string body = fmt::format(
       "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn={}&RoleSessionName={}"
       "&WebIdentityToken={}",
-      url_escape(identity.role_arn), url_escape(identity.session_name), url_escape(token));
+      percent_encode(identity.role_arn), percent_encode(identity.session_name),
+      percent_encode(token));
   HttpRequest request;
   request.method = "POST";
   request.url = identity.endpoint + '/';

@@ -88,9 +88,4 @@ class HttpClient {
   std::shared_ptr<HttpConnections> connections_;
 };
 
-/// Percent-encodes all but the unreserved characters of RFC 3986.
-[[nodiscard]] std::string url_escape(std::string_view text);
-/// Keeps a percent sign that starts no escape.
-[[nodiscard]] std::string url_unescape(std::string_view text);
-
 }  // namespace spool::net

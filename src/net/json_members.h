@@ -1,5 +1,5 @@
 #pragma once
-/// Reads the small JSON objects that carry credentials. libspool does not depend on simdjson.
+/// Reads the small JSON objects that carry credentials.
 
 #include <map>
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace spool::net {
 
-/// The strings and unsigned numbers in a JSON object, by name; none if it is truncated.
+/// Returns the strings and numbers of a JSON object by name, or nothing for any other text.
 [[nodiscard]] std::map<std::string, std::string> json_members(std::string_view text);
 
 }  // namespace spool::net

@@ -6,9 +6,9 @@
 
 #include "base/clock.h"
 #include "base/encoding.h"
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "net/aws_sigv4.h"
-#include "net/http_client.h"
 
 namespace spool::net {
 namespace {
@@ -61,7 +61,7 @@ Result<MskToken> sign_msk_token(const AwsCredentials& keys, const std::string& r
   std::string url = fmt::format("https://{}/?{}", host, request.query_string());
   if (!keys.session_token.empty()) {
     request.query["X-Amz-Security-Token"] = keys.session_token;
-    url += "&X-Amz-Security-Token=" + url_escape(keys.session_token);
+    url += "&X-Amz-Security-Token=" + percent_encode(keys.session_token);
   }
   TRY_ASSIGN(const std::string signature, signer.signature(request));
   url += fmt::format("&X-Amz-Signature={}&User-Agent=spool", signature);

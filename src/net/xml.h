@@ -1,11 +1,12 @@
 #pragma once
-/// The subset of XML in the responses of S3 and STS: elements, text and entities. Attributes are
-/// ignored.
+/// The elements and text of the responses of S3 and STS. expat parses them, and is loaded on first
+/// use. Attributes are ignored.
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/result.h"
 
 namespace spool::net {
 
@@ -18,8 +19,9 @@ struct XmlElement {
   [[nodiscard]] std::string operator[](std::string_view child) const;
 };
 
-/// The root element; nullopt if the document is malformed, truncated or too large.
-[[nodiscard]] std::optional<XmlElement> parse_xml(std::string_view document);
+/// Returns the root element, or an element without a name if the document is malformed, truncated
+/// or too large. Fails only if expat cannot be loaded.
+[[nodiscard]] Result<XmlElement> parse_xml(std::string_view document);
 
 [[nodiscard]] std::string xml_escape(std::string_view text);
 

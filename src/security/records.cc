@@ -8,9 +8,9 @@
 
 #include <fmt/format.h>
 
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "base/uuid.h"
-#include "net/http_client.h"
 
 namespace spool::security {
 
@@ -18,26 +18,26 @@ namespace {
 
 std::string acl_key(const Acl& acl) {
   return fmt::format("acl {} {} {} {} {} {} {}", name_of(acl.type), name_of(acl.pattern),
-                     net::url_escape(acl.name), net::url_escape(acl.principal),
-                     net::url_escape(acl.host), name_of(acl.operation), name_of(acl.permission));
+                     percent_encode(acl.name), percent_encode(acl.principal),
+                     percent_encode(acl.host), name_of(acl.operation), name_of(acl.permission));
 }
 
 std::string credential_key(const std::string& user, ScramMechanism mechanism) {
-  return fmt::format("scram {} {}", net::url_escape(user),
+  return fmt::format("scram {} {}", percent_encode(user),
                      mechanism == ScramMechanism::kSha256 ? "SHA-256" : "SHA-512");
 }
 
 std::string credential_value(const ScramVerifier& verifier) {
-  return fmt::format("{} {} {} {}", verifier.iterations, net::url_escape(verifier.salt),
-                     net::url_escape(verifier.stored_key), net::url_escape(verifier.server_key));
+  return fmt::format("{} {} {} {}", verifier.iterations, percent_encode(verifier.salt),
+                     percent_encode(verifier.stored_key), percent_encode(verifier.server_key));
 }
 
 std::string quota_record_key(const QuotaEntity& entity, const std::string& key) {
   const auto field = [](const std::optional<std::string>& name) {
-    return name ? net::url_escape(*name) : std::string("!");
+    return name ? percent_encode(*name) : std::string("!");
   };
   return fmt::format("quota {} {} {}", field(entity.user), field(entity.client_id),
-                     net::url_escape(key));
+                     percent_encode(key));
 }
 
 /// Reads space-separated fields without checking them; see parse_security_record().
@@ -50,10 +50,10 @@ class RecordFieldReader {
     rest_.remove_prefix(out.size() < rest_.size() ? out.size() + 1 : out.size());
     return out;
   }
-  std::string text() { return net::url_unescape(word()); }
+  std::string text() { return percent_decode(word()); }
   std::optional<std::string> optional_text() {
     const std::string_view field = word();
-    return field == "!" ? std::nullopt : std::optional(net::url_unescape(field));
+    return field == "!" ? std::nullopt : std::optional(percent_decode(field));
   }
   template <class Number>
   bool number(Number& out) {

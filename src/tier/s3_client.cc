@@ -9,6 +9,7 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "net/aws_sigv4.h"
@@ -22,10 +23,7 @@ constexpr std::size_t kS3IdleConnectionsMax = 32;
 constexpr int kS3ConnectMsMax = 10'000;
 
 std::string s3_escape_path(std::string_view path) {
-  std::string out;
-  for (const char& c : path)
-    out += c == '/' ? "/" : net::url_escape({&c, 1});
-  return out;
+  return percent_encode(path, "-._~/");
 }
 
 /// Signs with the current time, so each attempt needs its own.
@@ -44,7 +42,7 @@ Result<net::HttpRequest> s3_http_request(const S3Request& request, const AwsConf
                                 SystemClock().now()};
   TRY_ASSIGN(const S3Digest payload, s3_digest(S3Hash::kSha256, request.body.value_or("")));
   net::Sigv4Request canonical{request.method,
-                              s3_escape_path(net::url_unescape(base.substr(path_at)) + request.key),
+                              s3_escape_path(percent_decode(base.substr(path_at)) + request.key),
                               request.query, request.headers, payload.hex};
   auto& headers = canonical.headers;
   headers.insert(
@@ -189,7 +187,7 @@ Result<S3Response> S3Client::send(const S3Request& request,
     http.cancelled = cancelled;
     S3Failure failure{{Errc::kUnreachable, 0, "the response is incomplete or malformed"}, true};
     if (Result<net::HttpResponse> sent = send_pooled(http, settings)) {
-      net::XmlElement xml = net::parse_xml(sent->body).value_or(net::XmlElement());
+      TRY_ASSIGN(net::XmlElement xml, net::parse_xml(sent->body));
       S3Response response{std::move(*sent), std::move(xml)};
       if (response.status / 100 != 2 || response.xml.name == "Error")
         failure = s3_failure(request, response, settings);

@@ -86,7 +86,7 @@ def check_contents(archive, work):
                  "share/fish/vendor_completions.d/spool.fish", "share/doc/spool/copyright"):
         assert (top / name).is_file(), name
     for name in ("libcurl", "libprotobuf", "librdkafka", "libstdcxx", "openssl", "pcre2", "raft", "xxhash",
-                 "zlib", "zstd", "fmt", "re2", "snappy"):
+                 "zlib", "zstd", "fmt", "libexpat", "re2", "snappy"):
         assert any(top.glob(f"share/doc/spool/licenses/{name}*/*")), f"no licence of {name}"
     for file in filter(Path.is_file, top.rglob("*")):
         content = file.read_bytes()
@@ -111,7 +111,8 @@ def check_local_commands(root, version):
     root.expect("seq 12 | spool -d log produce numbers -z zstd; spool -d log consume numbers -n 2", "11\n12\n")
     root.expect("spool -d log consume numbers --grep '^1[01]$'", "10\n11\n")
     loaded = root.run("LD_DEBUG=files spool -d log consume numbers").stderr
-    assert "isal" in loaded and not re.search("rdkafka|ssl|crypto|curl|protobuf|pcre|simdjson|stdc", loaded), loaded
+    assert "isal" in loaded and not re.search("rdkafka|ssl|crypto|curl|expat|protobuf|pcre|simdjson|stdc",
+                                              loaded), loaded
 
     (root.home / "u.avsc").write_text('{"type":"record","name":"U","fields":[{"name":"id","type":"long"}]}')
     (root.home / "u.proto").write_text('syntax = "proto3"; message U { int32 id = 1; }')

@@ -9,6 +9,7 @@
 #include "backend/commit_note.h"
 #include "backend/kafka/first_records.h"
 #include "backend/kafka/kafka_backend.h"
+#include "base/percent_encoding.h"
 #include "client/cluster/alter_configs.h"
 #include "client/cluster/consumer_groups.h"
 #include "client/cluster/open_transactions.h"
@@ -278,12 +279,7 @@ class KafkaAdmin final : public Admin {
     if (id.empty())
       return fail(Errc::kUnsupported, "the cluster reports no cluster id to keep undo points by");
     // The broker chooses the id, so it is escaped to be a single file name.
-    std::string folder;
-    for (const char c : id) {
-      const auto byte = static_cast<unsigned char>(c);
-      const bool plain = std::isalnum(byte) != 0 || c == '-' || c == '_';
-      folder += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
-    }
+    const std::string folder = percent_encode(id, "-_");
     return UndoFile(log_dir_fs(), join_path(backend_.undo_dir(), folder), 0600, group);
   }
 

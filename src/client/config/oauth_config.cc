@@ -6,11 +6,11 @@
 #include <fmt/format.h>
 
 #include "base/keystore_formats.h"
+#include "base/percent_encoding.h"
 #include "base/properties.h"
 #include "base/text_file.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
-#include "net/http_client.h"
 
 namespace spool::remote {
 namespace {
@@ -137,7 +137,7 @@ Result<void> translate_jaas_options(JaasEntry jaas, Settings& settings) {
   // In Strimzi, a token file takes precedence over the issuer.
   if (const auto file = jaas.options.find("oauth.access.token.location");
       file != jaas.options.end() && oauth_property(settings, "token.command").empty())
-    set_oauth_default(settings, "token.endpoint.url", "file:" + net::url_escape(file->second));
+    set_oauth_default(settings, "token.endpoint.url", "file:" + percent_encode(file->second));
   std::string extensions;
   for (const auto& [option, value] : jaas.options) {
     const auto* const known =
@@ -308,7 +308,7 @@ Result<void> read_issuer(const Settings& settings, client::TokenSource& source) 
   source.place = oauth_property(settings, "token.endpoint.url");
   if (source.place.starts_with("file:")) {
     source.kind = client::TokenSource::Kind::kFile;
-    source.place = net::url_unescape(source.place.substr(source.place.find(':') + 1));
+    source.place = percent_decode(source.place.substr(source.place.find(':') + 1));
     return {};
   }
   source.client_id = oauth_property(settings, "client.id");
@@ -324,8 +324,8 @@ Result<void> read_issuer(const Settings& settings, client::TokenSource& source) 
         "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
   TRY(read_grant(settings, source));
   if (lower(oauth_property(settings, "header.urlencode")) != "true") return {};
-  source.client_id = net::url_escape(source.client_id);
-  source.client_secret = net::url_escape(source.client_secret);
+  source.client_id = percent_encode(source.client_id);
+  source.client_secret = percent_encode(source.client_secret);
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/encoding.h"
+#include "base/percent_encoding.h"
 #include "base/shared_library.h"
 #include "format/cell_type.h"
 #include "format/escapes.h"
@@ -144,13 +145,7 @@ Value format_row(Run& run, std::span<const Value> cells, const RowFormat& format
 }
 
 Value encode_uri(Run& run, const Value& in, Arguments) {
-  std::string out;
-  for (const char c : to_text(run, in).text()) {
-    const bool unreserved = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') ||
-                            c == '-' || c == '_' || c == '.' || c == '~';
-    unreserved ? out += c : out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return run.string(out);
+  return run.string(percent_encode(to_text(run, in).text()));
 }
 
 Value decode_uri(Run& run, const Value& in, Arguments) {

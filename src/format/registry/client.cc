@@ -13,6 +13,7 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 
 namespace spool::registry {
@@ -130,7 +131,7 @@ std::optional<std::string> without_whitespace(const std::string& json) {
 }
 
 std::string subject_path(const std::string& subject) {
-  return "/subjects/" + net::url_escape(subject);
+  return "/subjects/" + percent_encode(subject);
 }
 
 }  // namespace
@@ -214,7 +215,7 @@ Result<Schema> Client::fetch(const std::string& path, std::string_view subject,
 
 Result<Schema> Client::by_id(std::uint32_t id, const std::string& subject) {
   auto schema =
-      fetch(fmt::format("/schemas/ids/{}?subject={}", id, net::url_escape(subject)), subject);
+      fetch(fmt::format("/schemas/ids/{}?subject={}", id, percent_encode(subject)), subject);
   if (schema) schema->id = static_cast<std::int32_t>(id);
   return schema;
 }

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/keystore_formats.h"
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "client/config/java_config.h"
@@ -50,7 +51,7 @@ std::optional<Server> parse_server(std::string text) {
       printable(text) != text)
     return std::nullopt;
   const auto [user, password] = split_login(login);
-  return Server{scheme + "://" + text, net::url_unescape(user), net::url_unescape(password)};
+  return Server{scheme + "://" + text, percent_decode(user), percent_decode(password)};
 }
 
 Result<std::vector<Server>> parse_servers(std::string_view urls) {

@@ -248,10 +248,18 @@ TEST(S3Xml, DecodesElementsAndEntities) {
 TEST(S3Xml, RejectsTruncatedAndMalformedDocuments) {
   const std::string whole = "<?xml version=\"1.0\"?><R><K>a&amp;b</K><K/></R>";
   for (std::size_t size = 0; size < whole.size(); ++size)
-    EXPECT_FALSE(net::parse_xml(whole.substr(0, size))) << size;
+    EXPECT_EQ(net::parse_xml(whole.substr(0, size)).value().name, "") << size;
   for (const char* text : {"text", "<a></b>", "</a>", "</>", "<a/><a/>", "<a/>x", "<a>&b;</a>",
                            "<a>&#;</a>", "<a>&#x;</a>", "<a>&#xd800;</a>", "<a>&#x110000;</a>"})
-    EXPECT_FALSE(net::parse_xml(text)) << text;
+    EXPECT_EQ(net::parse_xml(text).value().name, "") << text;
+}
+
+TEST(S3Xml, LimitsTheDepth) {
+  std::string text;
+  for (int depth = 1; depth < 20; ++depth) {
+    text = fmt::format("<a>{}</a>", text);
+    EXPECT_EQ(net::parse_xml(text).value().name, depth < 16 ? "a" : "") << depth;
+  }
 }
 
 TEST(S3PartSize, StaysWithinTheMultipartLimits) {
