@@ -22,8 +22,25 @@ jobs:
     needs: tag
     uses: ./.github/workflows/ci.yml
 
+  # These take too long, or vary too much, for each push.
+  search:
+    needs: tag
+    strategy:
+      matrix:
+        step: [tsan, seeds]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 100
+    container:
+      image: debian:trixie
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: sh tests/ci.sh ${{ matrix.step }}
+
   build:
-    needs: test
+    needs: [test, search]
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]

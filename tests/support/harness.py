@@ -26,6 +26,7 @@ import tempfile
 import time
 
 from checksums import crc32c
+from ports import free_ports
 
 SPOOL = os.environ["SPOOL"]
 SLOW = 10 if os.environ.get("SPOOL_SANITIZE") else 1
@@ -75,19 +76,20 @@ def wait_idle(process, main_only=False):
 
 
 class Server:
-    """`spool serve` on a free port. Each process in `running` is killed when its test ends."""
+    """`spool serve` on a port that stays reserved after it has ended, so that no other test's server can
+    answer there. Each process in `running` is killed when its test ends."""
 
     running = []
 
     def __init__(self, directory, *more):
+        self.port, = free_ports(1)
+        self.address = f"127.0.0.1:{self.port}"
         self.process = subprocess.Popen(
-            [SPOOL, "serve", "-d", directory, "--listen", "127.0.0.1:0", "--print-address", *more],
+            [SPOOL, "serve", "-d", directory, "--listen", self.address, "--print-address", *more],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         Server.running.append(self.process)
         line = self.process.stdout.readline().decode()
-        assert line.startswith("BROKERS=127.0.0.1:"), (line, self.process.stderr.read())
-        self.port = int(line.rsplit(":", 1)[1])
-        self.address = f"127.0.0.1:{self.port}"
+        assert line.startswith(f"BROKERS={self.address}"), (line, self.process.stderr.read())
         # GCC's thread sanitizer loses a signal that comes while the main thread is not waiting yet.
         if os.environ.get("SPOOL_SANITIZE") == "thread":
             wait_idle(self.process, main_only=True)

@@ -14,6 +14,8 @@ import tempfile
 import time
 from pathlib import Path
 
+from ports import free_ports
+
 SPOOL = os.environ["SPOOL"]
 TIMEOUT = 200 if os.environ.get("SPOOL_SANITIZE") else 20
 SCRAM_HASHES = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
@@ -74,6 +76,8 @@ class Broker:
     """Runs `spool serve`; as a context manager it checks that the broker stops cleanly."""
 
     def __init__(self, directory, *flags, properties=None, launcher=()):
+        # A reserved port cannot be taken by another test after this broker has stopped.
+        flags = tuple(f"127.0.0.1:{free_ports(1)[0]}" if flag == "127.0.0.1:0" else flag for flag in flags)
         if properties:
             with open(directory + ".properties", "w") as file:
                 file.writelines(f"{key}={value}\n" for key, value in properties.items())
