@@ -24,8 +24,8 @@ const cluster::PartitionState* state_by_name(const cluster::Image& image,
   return topic ? image.partition(topic->id, at.partition.value()) : nullptr;
 }
 
-/// The first node that is in sync for both the partition and the group's offsets, as older nodes
-/// assume, or else the coordinator.
+/// The first node that is in sync for both the partition and the group's offsets, or else the
+/// coordinator.
 NodeId lag_reporter(const cluster::Image& image, const std::string& group,
                     const TopicPartition& at) {
   const auto topic = image.topic(kOffsetsTopic);

@@ -36,7 +36,7 @@ using StoredOffsets = std::function<std::optional<ReadableOffsets>(const TopicPa
 [[nodiscard]] Result<std::vector<GroupLag>> read_group_lags(Broker& broker,
                                                             const StoredOffsets& stored);
 
-/// Begins a request of peer::Kind::kForward for a leader's offsets. Older nodes ignore it.
+/// Begins a request of peer::Kind::kForward for a leader's offsets.
 inline constexpr std::string_view kLeaderOffsetsTag{"\0\0offsets", 9};
 /// Answers such a request. Takes the mutexes of partitions.
 [[nodiscard]] std::string answer_leader_offsets(Broker& broker, std::string_view request);

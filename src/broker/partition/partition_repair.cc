@@ -89,8 +89,8 @@ Error Partition::lost_start() const {
                       place_.dir, due_start().value())};
 }
 
-/// Needs the mutex. Not before the upgrade is complete: an older release would not update the file.
-/// It must exist before the first compaction, after which an earlier loss would look like a gap.
+/// Needs the mutex. The file must exist before the first compaction, after which an earlier loss
+/// would look like a gap.
 void Partition::renew_inventory() {
   if (agreed_start_ && (place_.config.compact || !place_.dense_now()))
     (void)keep_inventory(env_, place_);  // or next time

@@ -92,7 +92,7 @@ struct Candidacy {
   std::uint64_t term = 0;
 };
 inline constexpr std::uint8_t kCandidacy = 20;
-/// The whole request for a Description. Older nodes answer it with an empty message.
+/// The whole request for a Description.
 inline constexpr std::uint8_t kDescribeLog = 21;
 /// The whole message that tells a node of its removal. It answers once it has stopped serving.
 inline constexpr std::uint8_t kRemoved = 22;

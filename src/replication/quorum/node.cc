@@ -286,9 +286,7 @@ void Node::describe(std::function<void(Result<Description>)> done) {
         kDescribeMs, [done, leader = told_.leader](const Result<std::string>& got) {
           if (!got) return done(fail(got.error()));
           if (auto decoded = decode_description(*got)) return done(*std::move(decoded));
-          done(fail(
-              Errc::kUnreachable,
-              fmt::format("node {} no longer leads the quorum, or runs an older version", leader)));
+          done(fail(Errc::kUnreachable, fmt::format("node {} no longer leads the quorum", leader)));
         });
   });
 }
