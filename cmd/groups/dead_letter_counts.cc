@@ -9,17 +9,16 @@ namespace spool {
 namespace {
 
 /// A row for each partition, whose `committed` is the furthest offset of any of `groups`, or else
-/// the log start. Gives nullopt if a log's range is unknown.
-std::optional<std::vector<OffsetRow>> unread_ranges(LogEnds& ends, const std::string& name,
-                                                    const std::vector<GroupView>& groups) {
-  const auto topic = ends.topic(name);
-  if (!topic) return std::nullopt;
+/// the log start. Fails if a log's range is unknown.
+Result<std::vector<OffsetRow>> unread_ranges(LogEnds& ends, const std::string& name,
+                                             const std::vector<GroupView>& groups) {
+  TRY_ASSIGN(const TopicInfo* const topic, ends.topic(name));
   std::vector<OffsetRow> out;
-  if (*topic == nullptr) return out;
-  for (const PartitionId partition : (*topic)->partitions) {
+  if (topic == nullptr) return out;
+  for (const PartitionId partition : topic->partitions) {
     const TopicPartition at{name, partition};
-    const auto log = ends.of(at).value_or(std::nullopt);
-    if (!log) return std::nullopt;
+    TRY_ASSIGN(const auto log, ends.of(at));
+    if (!log) continue;
     Offset read = log->start;
     for (const GroupView& group : groups) {
       const auto committed = group.record.offsets.find(at);
@@ -51,38 +50,41 @@ KnownCount count_in_ranges(RecordCounter& counter, bool on_cluster, LogEnds& end
   return sum;
 }
 
-/// With a `probe`, a topic that has only markers left counts as 0.
-DeadLetterCounts count_after(Backend& backend, LogEnds& ends, const std::set<std::string>& topics,
-                             const std::vector<GroupView>& groups, LagProbe* probe) {
+}  // namespace
+
+DeadLetterCounts count_dead_letters(Backend& backend, LogEnds& ends,
+                                    const std::set<std::string>& topics) {
   DeadLetterCounts out;
   if (topics.empty()) return out;
   ends.load(topics);
   RecordCounter counter(backend, CountEffort::kBounded);
   for (const std::string& topic : topics) {
-    const auto ranges = unread_ranges(ends, topic, groups);
-    if (!ranges) {
-      out[topic] = std::nullopt;
-    } else if (probe != nullptr && !probe->exceeds(ends, *ranges, 0)) {
-      out[topic] = 0;
-    } else {
-      out[topic] = count_in_ranges(counter, backend.store() == nullptr, ends, *ranges);
-    }
+    const auto ranges = unread_ranges(ends, topic, {});
+    out[topic] =
+        ranges ? count_in_ranges(counter, backend.store() == nullptr, ends, *ranges) : std::nullopt;
   }
   return out;
 }
 
-}  // namespace
-
-DeadLetterCounts count_dead_letters(Backend& backend, LogEnds& ends,
-                                    const std::set<std::string>& topics) {
-  return count_after(backend, ends, topics, {}, nullptr);
-}
-
-DeadLetterCounts count_unread_dead_letters(Backend& backend, Admin& admin, LogEnds& ends,
-                                           const std::set<std::string>& topics,
-                                           const std::vector<GroupView>& groups) {
+std::map<std::string, UnreadDeadLetters> count_unread_dead_letters(
+    Backend& backend, Admin& admin, LogEnds& ends, const std::set<std::string>& topics,
+    const std::vector<GroupView>& groups) {
+  ends.load(topics);
+  RecordCounter counter(backend, CountEffort::kBounded);
   LagProbe probe(admin);
-  return count_after(backend, ends, topics, groups, &probe);
+  std::map<std::string, UnreadDeadLetters> out;
+  for (const std::string& topic : topics) {
+    UnreadDeadLetters& letters = out[topic] = {topic, std::nullopt};
+    const auto ranges = unread_ranges(ends, topic, groups);
+    const auto readable = ranges ? probe.check_permission(ends, *ranges) : fail(ranges.error());
+    if (!readable && readable.error().code == Errc::kDenied)
+      letters.denied = readable.error().summary();
+    if (!ranges) continue;
+    letters.count = readable && !probe.exceeds(ends, *ranges, 0)
+                        ? 0
+                        : count_in_ranges(counter, backend.store() == nullptr, ends, *ranges);
+  }
+  return out;
 }
 
 }  // namespace spool

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "backend/backend.h"
+#include "engine/health/job_state.h"
 #include "groups/group_view.h"
 
 namespace spool {
@@ -20,9 +21,8 @@ using DeadLetterCounts = std::map<std::string, KnownCount>;
                                                   const std::set<std::string>& topics);
 
 /// Counts the records that none of `groups` has committed past. Transaction markers alone give 0.
-[[nodiscard]] DeadLetterCounts count_unread_dead_letters(Backend& backend, Admin& admin,
-                                                         LogEnds& ends,
-                                                         const std::set<std::string>& topics,
-                                                         const std::vector<GroupView>& groups);
+[[nodiscard]] std::map<std::string, UnreadDeadLetters> count_unread_dead_letters(
+    Backend& backend, Admin& admin, LogEnds& ends, const std::set<std::string>& topics,
+    const std::vector<GroupView>& groups);
 
 }  // namespace spool

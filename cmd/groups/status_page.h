@@ -16,6 +16,7 @@ struct StatusPage {
   std::size_t rows = 0;
   bool all_ok = true;
   std::vector<Error> errors;  ///< for names that match nothing, and groups that may not be read
+  std::vector<std::string> notices;  ///< for dead letters that the user may not count
 };
 
 /// `names` are of jobs or groups; without any, all are shown. `format` is that of --format.

@@ -96,13 +96,14 @@ std::string why_lagging(const GroupFacts& g, const StatusLimits& limits) {
 }
 
 std::string why_dead_letters(const UnreadDeadLetters& dead_letters, const StatusLimits& limits) {
-  if (!limits.dead_letters) return {};
+  if (!limits.dead_letters && !dead_letters.denied.empty()) return {};
   if (!dead_letters.count)
     return fmt::format("cannot count the dead letters in '{}'", dead_letters.topic);
-  if (*dead_letters.count <= *limits.dead_letters) return {};
-  return fmt::format("'{}' has {} unread dead letter{}, more than {}", dead_letters.topic,
-                     *dead_letters.count, *dead_letters.count == 1 ? "" : "s",
-                     *limits.dead_letters);
+  const std::int64_t limit = limits.dead_letters.value_or(0);
+  if (*dead_letters.count <= limit) return {};
+  return fmt::format("'{}' has {} unread dead letter{}{}", dead_letters.topic, *dead_letters.count,
+                     *dead_letters.count == 1 ? "" : "s",
+                     limit > 0 ? fmt::format(", more than {}", limit) : "");
 }
 
 }  // namespace

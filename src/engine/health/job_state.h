@@ -62,13 +62,16 @@ struct GroupFacts {
 struct UnreadDeadLetters {
   std::string topic;
   std::optional<std::int64_t> count;  ///< It is unset if the topic cannot be read.
+  /// Says which permission is missing for an exact count, or is empty. `count` may then be too
+  /// high.
+  std::string denied = {};
 };
 
 /// The options of `groups status` that set a limit. A value that equals its limit is healthy.
 struct StatusLimits {
   std::optional<std::int64_t> lag = {};           ///< The limit on GroupFacts::lag.
   std::optional<std::int64_t> lag_ms = {};        ///< The limit on the oldest unread record's age.
-  std::optional<std::int64_t> dead_letters = {};  ///< The limit on unread dead letters.
+  std::optional<std::int64_t> dead_letters = {};  ///< The limit on unread dead letters, or 0.
 };
 
 struct JobVerdict {
@@ -79,7 +82,7 @@ struct JobVerdict {
 /// Returns the state at the time `now`. Each pointer may be null:
 /// - `report`, for a group without a named job;
 /// - `group`, for a job without a group;
-/// - `dead_letters`, if there is no dead-letter topic or no limit for it.
+/// - `dead_letters`, if there is no dead-letter topic.
 [[nodiscard]] JobVerdict job_state(const JobReport* report, const GroupFacts* group,
                                    const UnreadDeadLetters* dead_letters,
                                    const StatusLimits& limits, TimestampMs now);

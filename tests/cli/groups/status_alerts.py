@@ -114,16 +114,31 @@ def test_unread_dead_letters(root):
         run("topics create dlq -p 3")
         run("produce t", text="1\nx\ny\n")
         run("consume t -g g --jq . --to out --dead-letter dlq --name j")
-        assert row(run)["state"] == "OK" and "dead_letters" not in row(run)
-        assert "dead" not in "".join(run("groups status --format prometheus")).lower()
+        equal((row(run)["state"], row(run)["dead_letters"]), ("DEAD_LETTERS", 2))
         equal(list(row(run, "--max-dead-letters 2").items())[-1], ("dead_letters", 2))
         equal([row(run, f"--max-dead-letters {n}")["state"] for n in (1, 2)], ["DEAD_LETTERS", "OK"])
         run("consume dlq -g redrive -c 1")
-        metrics = run("groups status --format prometheus --max-dead-letters 0", 1)
+        metrics = run("groups status --format prometheus", 1)
         assert 'spool_job_dead_letters{name="j",kind="job"} 1' in metrics, metrics
         run("consume dlq -g redrive -c 1")  # which leaves the transaction's marker unread
-        assert "2 in dlq (0 unread)" in "".join(run("groups status j --max-dead-letters 0"))
+        assert "2 in dlq (0 unread)" in "".join(run("groups status j"))
         run("groups describe --max-dead-letters 0", 2)
+
+
+def test_a_lag_limit_fails_without_the_groups_offsets(root):
+    for run in both(root):
+        run("produce t", text="1\n")
+        run("produce u", text="1\n")
+        run("consume t u -g g --name j")
+        equal(row(run, "--max-lag 5")["state"], "OK")
+        for deletion in "delete-offsets g -t u", "delete g":
+            run(f"groups {deletion}")
+            equal(row(run)["state"], "OK")
+            for limit in "--max-lag 5", "--max-lag-time 1d":
+                equal(row(run, limit)["state"], "LAGGING")
+        for which in "", "-t t", "--regex 'g.*'":
+            run(f"groups describe {which} --max-lag 5", 1)
+            run(f"groups describe {which}")
 
 
 def test_the_metrics_show_a_name_that_never_reported(root):
