@@ -125,6 +125,19 @@ def test_unread_dead_letters(root):
         run("groups describe --max-dead-letters 0", 2)
 
 
+def test_dead_letters_that_may_not_be_read(root):
+    run = Shell(root)
+    run("produce t", text="x\n")
+    run("consume t -g g --jq . --to out --dead-letter dlq --name j")
+    for acl in "Describe --topic '*' --group '*'", "Read --topic spool-status --topic t":
+        run(f"serve acls create --allow-principal ANONYMOUS --operation {acl}")
+    authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    run.where = ["-b", Server(run.folder / "log", "-c", authorizer).address]
+    equal((row(run)["state"], row(run)["dead_letters"]), ("OK", None))
+    assert "'dlq' are not checked" in run.said, run.said
+    equal(row(run, "--max-dead-letters 0")["state"], "DEAD_LETTERS")
+
+
 def test_a_lag_limit_fails_without_the_groups_offsets(root):
     for run in both(root):
         run("produce t", text="1\n")
