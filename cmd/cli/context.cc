@@ -72,7 +72,8 @@ int usage_error(std::string_view command, const Error& error) {
   std::string hint = "see 'spool ";
   for (const std::string_view word : {command, typed_action})
     if (!word.empty()) hint.append(word) += ' ';
-  console().report(Level::kError, error.with_hint(hint + "-h'"));
+  const bool has_hint = !std::ranges::all_of(error.hints, &std::string::empty);
+  console().report(Level::kError, has_hint ? error : error.with_hint(hint + "-h'"));
   return status::kUsage;
 }
 

@@ -5,6 +5,14 @@
 #include "cli/console.h"
 
 namespace spool {
+namespace {
+
+std::string freed_text(const TopicsCall& call, std::int64_t bytes) {
+  if (bytes == 0) return {};
+  return fmt::format(" and {} {} bytes", call.args.has("dry-run") ? "free" : "freed", bytes);
+}
+
+}  // namespace
 
 std::string records_text(const RecordCount& records) {
   return fmt::format("{}{} record{}", records.exact ? "" : "at most ", records.value,
@@ -56,10 +64,7 @@ void report_deletion(const TopicsCall& call, const TopicPartition& at, const Tri
   std::string text = fmt::format("{}-{}: {} {} before offset {}", at.topic, at.partition.value(),
                                  dry_run ? "would delete" : "deleted", records_text(records),
                                  range.new_start.value());
-  if (!call.endpoint.cluster && range.bytes != kUnknownBytes) {
-    text += fmt::format(" and {} {} bytes", dry_run ? "free" : "freed", range.bytes);
-    if (changes && range.bytes == 0) text += ", because later records share the segment";
-  }
+  if (!call.endpoint.cluster && range.bytes != kUnknownBytes) text += freed_text(call, range.bytes);
   console().report({changes ? level : Level::kDetail, std::move(text)});
 }
 
@@ -70,9 +75,9 @@ void report_compaction(const TopicsCall& call, const TopicPartition& at,
   if (compacted.visible_removed == 0 && bytes == 0) return;
   const bool dry_run = call.args.has("dry-run");
   console().report({dry_run || compacted.keyless_removed > 0 ? Level::kEvent : Level::kRoutine,
-                    fmt::format("{}-{}: compaction {} {} and {} {} bytes", at.topic,
-                                at.partition.value(), dry_run ? "would delete" : "deleted",
-                                records_text(compacted), dry_run ? "free" : "freed", bytes)});
+                    fmt::format("{}-{}: compaction {} {}{}", at.topic, at.partition.value(),
+                                dry_run ? "would delete" : "deleted", records_text(compacted),
+                                freed_text(call, bytes))});
 }
 
 }  // namespace spool

@@ -62,7 +62,7 @@ views() {
 	run spool topics list --long --format jsonl
 	expect_ok
 	expect_eq "[\"empty\",1,0,false,null] [\"moved\",2,3,true,$(day 2)]" \
-		"$(jq -c '[.topic, .partitions, .records, .bytes > 0, .newest_timestamp]' out | head -n 2 | paste -sd' ')"
+		"$(jq -c '[.topic, .partitions, .offsets, .bytes > 0, .newest_timestamp]' out | head -n 2 | paste -sd' ')"
 	spool topics list -l | grep -Eq '^moved +2 +3 +[0-9]+ B +[0-9]+d[0-9]+h ago'
 }
 views

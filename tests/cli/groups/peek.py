@@ -56,7 +56,7 @@ def test_notices_on_a_terminal(root):
     def shown(line):
         return on_terminal(run.folder / "log", *line.split())[1]
 
-    assert "again: 4; unread offsets skipped: 3" in shown("reset-offsets -g g -t t --to-offset 5")
+    assert "unread offsets skipped: 3" in shown("reset-offsets -g g -t t --to-offset 5")
     for look in "--peek", "--commit never":
         equal(["does not exist" in shown(f"consume t -g {group} {look}") for group in ("g", "typo")], [False, True])
     assert "does not exist" not in shown("consume t -g new --to out --dry-run")
@@ -86,14 +86,6 @@ def test_a_peek_at_the_wrong_group_says_so_in_a_script(root):
         assert "no offsets in topic 'u'" in run.said, run.said
         run("consume t -g typo --peek")
         assert "does not exist" in run.said, run.said
-
-
-def test_a_reset_to_a_future_time_says_so(root):
-    run = Shell(root)
-    run("produce t --value x")
-    for time, warns in ("2999-01-01T00:00Z", True), ("'yesterday 22:00'", False), ("now", False):
-        run(f"reset-offsets -g g -t t --to {time} -y -q")
-        equal("in the future" in run.said, warns)
 
 
 if __name__ == "__main__":

@@ -75,7 +75,7 @@ expect_out ''
 expect_eq 101 "$(spool consume t -p 0 -c 1)" 'the first record'
 run spool topics trim t -o 200 -y
 expect_status 1
-expect_err 'spool: t-1: offset 200 is out of range: the log spans offsets 0 to 10\nspool: t-2: offset 200 is out of range: the log spans offsets 0 to 0\nspool: t-0: deleted 100 records before offset 200 and freed 0 bytes, because later records share the segment\n'
+expect_err 'spool: t-1: offset 200 is out of range: the log spans offsets 0 to 10\nspool: t-2: offset 200 is out of range: the log spans offsets 0 to 0\nspool: t-0: deleted 100 records before offset 200\n'
 expect_eq 200 "$(field t 0 start_offset)" 'the others are trimmed'
 run spool topics trim t -p 0 -o 199 -y
 expect_status 1
