@@ -18,20 +18,14 @@ void check_stages(const std::string& command, const ShellPipeline& pipeline) {
     CHECK(command.substr(stage.at, stage.text.size()) == stage.text);
     end = stage.at + stage.text.size();
   }
-  if (pipeline.condition_at != std::string::npos) {
-    const std::string condition = command.substr(pipeline.condition_at, 2);
-    CHECK(condition == "&&" || condition == "||");
-    CHECK(pipeline.condition_at < pipeline.stages.front().at);
+  for (const auto option : {ShellPipeline::Option::kExec, ShellPipeline::Option::kPipe}) {
+    CHECK(pipeline.reporting(command, option, 9)
+              .starts_with(command.substr(0, pipeline.stages.front().at)));
+    // Whatever the other stages report, a failure of the shell is a failure.
+    CommandEnd ended;
+    pipeline.decide_status(command, 2, option, {}, ended);
+    CHECK(ended.status != 0);
   }
-  CHECK(pipeline.reporting(command, 9).size() > command.size());
-  const std::string wrapped = pipeline.wrapping(command, 9);
-  CHECK(wrapped.empty() || wrapped.ends_with(command.substr(pipeline.stages.back().at)));
-
-  // Whatever the other stages report, a failure of the last one is a failure.
-  CommandEnd ended;
-  pipeline.decide_status(pipeline.wrapped_statuses_in(command, 2), false, {}, ended);
-  CHECK(ended.status != 0);
-  pipeline.explain(pipeline.statuses_in(command), true, true, ended);
 }
 
 /// Any text is one word once it is quoted, and expands nothing.

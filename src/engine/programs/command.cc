@@ -96,9 +96,9 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-/// Runs `sh FLAGS command` without showing its errors.
-bool sh_accepts(const std::string& flags, const std::string& command) {
-  const auto pid = spawn({"sh", "-c", R"(exec sh "$0" "$1" 2>/dev/null)", flags, command}, {});
+/// Runs `SHELL FLAGS command` without showing its errors.
+bool shell_accepts(const std::string& shell_and_flags, const std::string& command) {
+  const auto pid = spawn({"sh", "-c", R"(exec $0 "$1" 2>/dev/null)", shell_and_flags, command}, {});
   int status = 0;
   return pid && ::waitpid(*pid, &status, 0) == *pid && status == 0;
 }
@@ -107,7 +107,7 @@ bool sh_accepts(const std::string& flags, const std::string& command) {
 bool needs_bash(const GroupOptions& options) {
   if (options.pipe) return true;
   if (!options.run.empty() || !begins_with_pipefail(*options.exec)) return false;
-  static const bool sh_has_pipefail = sh_accepts("-c", "set -o pipefail");
+  static const bool sh_has_pipefail = shell_accepts("sh -c", "set -o pipefail");
   return !sh_has_pipefail;
 }
 
@@ -122,15 +122,19 @@ std::vector<std::string> command_words(const GroupOptions& options, const std::s
   return words;
 }
 
-/// Returns the command, rewritten to report its stages' statuses, or an empty string if it runs as
-/// it is. --stream needs no report, since it counts the answers.
+ShellPipeline::Option option_of(const GroupOptions& options) {
+  return options.pipe ? ShellPipeline::Option::kPipe : ShellPipeline::Option::kExec;
+}
+
+/// Returns the command, rewritten to report its failed stages, or an empty string if it runs as it
+/// is.
 std::string reporting_command(const GroupOptions& options, const ShellPipeline& pipeline) {
-  if (pipeline.stages.size() < 2) return {};
-  if (options.pipe) return pipeline.reporting(*options.exec, spare_descriptor());
-  if (options.stream || pipeline.pipefail) return {};
-  std::string wrapped = pipeline.wrapping(*options.exec, spare_descriptor());
-  // If sh splits the command differently, the added brackets do not match.
-  return sh_accepts("-nc", wrapped) ? wrapped : "";
+  if (pipeline.stages.empty()) return {};
+  std::string rewritten = pipeline.reporting(*options.exec, option_of(options), spare_descriptor());
+  if (rewritten == *options.exec) return {};
+  // If the shell splits the command differently, the added brackets do not match.
+  const char* const check = needs_bash(options) ? "bash --norc -O extglob -nc" : "sh -nc";
+  return shell_accepts(check, rewritten) ? rewritten : "";
 }
 
 constexpr const char* kStdinHint =
@@ -325,6 +329,7 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
     if (!launcher_.reporting_.empty()) {
       statuses_ = UniqueFd(how.extra = ::memfd_create("spool-statuses", MFD_CLOEXEC));
       if (how.extra < 0) return fail(system_error(errno, "cannot create a file in memory"));
+      ::fcntl(how.extra, F_SETFL, O_APPEND);  // Several stages may write at once.
       how.extra_as = spare_descriptor();
     }
     launcher_.guard_->watch(processes_.id, 0, input_fd_);
@@ -485,43 +490,18 @@ bool Command::awaits_late_output() {
   return false;
 }
 
-/// Reads the statuses of the pipeline's stages. For a lone pipeline of --pipe, it replaces the
-/// shell's status by that of the stage that has failed, if any.
+/// Reads the report of failed stages, and replaces the shell's status by that of such a stage.
 void Command::read_stage_statuses() {
   const ShellPipeline& pipeline = launcher_.pipeline_;
   if (*status_ == 0 && statuses_.get() < 0) return;
-  std::string text((pipeline.stages.size() + 1) * sizeof "9999 255", '\0');
+  std::string text(pipeline.stages.size() * sizeof "99999 255", '\0');
   const ssize_t n = statuses_.get() < 0 ? 0 : ::pread(statuses_.get(), text.data(), text.size(), 0);
   statuses_ = UniqueFd();
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(n, 0)));
-  const bool wrapped = !launcher_.options_.pipe && !launcher_.reporting_.empty();
-  const std::vector<int> statuses = wrapped ? pipeline.wrapped_statuses_in(text, *status_)
-                                    : pipeline.stages.size() == 1 ? std::vector{*status_}
-                                                                  : pipeline.statuses_in(text);
-  if (!pipeline.is_lone || !launcher_.options_.pipe) {
-    stage_statuses_ = statuses;
-    return;
-  }
-  if (statuses.size() != pipeline.stages.size()) {
-    // The shell was killed, or has other stages than were found. Nothing can be excused then.
-    for (const int status : statuses)
-      status_ = std::max(*status_, status);
-    return;
-  }
   std::set<int> preferred = launcher_.options_.retry_on;
   preferred.insert({126, 127});  // A missing program makes its neighbours fail too.
-  pipeline.decide_status(statuses, unread() > 0, preferred, ending_);
+  pipeline.decide_status(text, *status_, option_of(launcher_.options_), preferred, ending_);
   status_ = ending_.status;
-}
-
-void Command::explain_stages() {
-  const GroupOptions& options = launcher_.options_;
-  const ShellPipeline& pipeline = launcher_.pipeline_;
-  const bool printed = !tail_.empty() || !blocks_.empty() || spilled_bytes_ > 0;
-  // Status 1 is often an answer, as in `diff | wc -l`, unless a result is missing.
-  const bool reports_1 = options.pipe || (options.to && pipeline.is_lone && !printed);
-  pipeline.explain(*stage_statuses_, unread() > 0, reports_1, ending_);
-  if (!options.pipe && terminated_) ending_.ignored_failure.clear();
 }
 
 const std::optional<CommandEnd>& Command::poll() {
@@ -558,7 +538,6 @@ const std::optional<CommandEnd>& Command::poll() {
   launcher_.guard_->forget(processes_.id);
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
   ending_.interrupted = interrupted_ || ((exited_ms_ || waiting_) && launcher_.shares_signal());
-  if (stage_statuses_) explain_stages();
   waiting_.reset();
   return end_ = std::move(ending_);
 }

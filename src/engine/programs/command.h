@@ -59,8 +59,8 @@ class CommandLauncher {
   const std::string scratch_dir_;
   const ShellPipeline pipeline_;  ///< It is empty with --run.
   const bool uses_bash_;
-  /// This is the command, rewritten to report the exit statuses of its pipeline's stages. It is
-  /// empty if the command runs as it is.
+  /// This is the command, rewritten to report the failed stages of its pipelines. It is empty
+  /// if the command runs as it is.
   std::string reporting_;
   /// This is spool's environment, without the variables of a job.
   std::vector<char*> environment_;
@@ -143,7 +143,6 @@ class Command final : public Process {
   [[nodiscard]] bool awaits_late_output();
   void terminate();
   void read_stage_statuses();
-  void explain_stages();
   void relay_errors();
 
   CommandLauncher& launcher_;
@@ -156,10 +155,7 @@ class Command final : public Process {
   int unread_fd_ = -1;
   int output_fd_ = -1;
   int errors_fd_ = -1;  ///< With --dead-letter, standard error passes through this pipe.
-  UniqueFd statuses_;   ///< The shell writes the statuses of a pipeline's stages to this file.
-  /// The statuses of the stages, when they serve only for hints and warnings. It is unset for a
-  /// lone pipeline of --pipe, where they decide the run's status.
-  std::optional<std::vector<int>> stage_statuses_;
+  UniqueFd statuses_;   ///< The failed stages of a pipeline write their statuses to this file.
   /// The input is a file whose access time was zeroed, to detect a read.
   bool shows_access_ = false;
   bool is_wide_ = false;                 ///< widen_pipes() has succeeded.

@@ -491,7 +491,6 @@ Result<void> ExecRunner::poll_command(int id, PartitionJobs& partition, Job& job
       job.stage = Stage::kFailed;
       return read;
     }
-  context_.report_ignored_failure(*end, job.at, job.first());
   std::string().swap(job.csv_input);
   partition.recount(job, command.shrink());
   if (outcome == Outcome::kDone) breaker_.on_success();
@@ -535,7 +534,7 @@ void ExecRunner::remember_end(int id, PartitionJobs& partition, Job& job) {
     return;
   if (job.failure && options_.max_failures) partition.on_dead_letter(job, *options_.max_failures);
   if (job_cache_ == nullptr) return;
-  if (job.failure || job.command->poll()->has_failed_stage) return job_cache_->leave_out(job);
+  if (job.failure) return job_cache_->leave_out(job);
   job_cache_->keep(job, *job.command);
 }
 

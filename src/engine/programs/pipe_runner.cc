@@ -277,7 +277,6 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
   TRY(log_.flush());
   TRY(run.command->capture_status());
   const Outcome outcome = outcome_of(end, options_, context_.stopping());
-  context_.report_ignored_failure(end, run.first().at, run.first().first);
   run.succeeded = outcome == Outcome::kDone;
   if (run.succeeded)
     return options_.to ? parse_output(true) : print_captured_output(*run.command, rules_.raw);

@@ -42,12 +42,7 @@ struct CommandEnd {
   std::string errors = {};   ///< With --dead-letter, it holds the last 2 KiB of standard error.
   // These describe a shell pipeline such as `a | b`, whose stages are `a` and `b`.
   std::string stage = {};  ///< It names the stage that `status` is from, if that is known.
-  Hints hints = {};        ///< They belong to the error or warning about this run.
-  /// The text of a warning that a stage has failed although the shell did not report it, as for `a`
-  /// in `a | b`. It is empty if no warning is needed.
-  std::string ignored_failure = {};
-  /// A stage has failed in that way. This is also set if `ignored_failure` is empty.
-  bool has_failed_stage = false;
+  Hints hints = {};        ///< They belong to the error about this run.
 };
 
 /// The caller may first supply the whole input, with either set_input_file() or write_ahead(). It

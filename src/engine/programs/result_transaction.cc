@@ -217,14 +217,10 @@ void ResultTransaction::warn_if_no_results() {
   const auto& to = options_.to;
   const bool stores_exec_output = to && options_.exec && !options_.pipe;
   const bool printed_nothing = t.processed > 0 && t.written == 0;
-  if (!stores_exec_output || !printed_nothing || context_.warned_of_failed_stage ||
-      std::exchange(warned_of_no_results_, true))
-    return;
+  if (!stores_exec_output || !printed_nothing || std::exchange(warned_of_no_results_, true)) return;
   context_.reporter().advice(
       fmt::format("the command succeeded on {} record{} and printed nothing for '{}'", t.processed,
-                  t.processed == 1 ? "" : "s", *to),
-      {"if it is a shell pipe, only the status of its last program counts, whereas --pipe checks "
-       "each"});
+                  t.processed == 1 ? "" : "s", *to));
 }
 
 void ResultTransaction::discard() {

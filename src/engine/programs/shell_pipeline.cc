@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <csignal>
+#include <map>
 #include <optional>
+#include <span>
 
 #include <fmt/format.h>
 
-#include "base/check.h"
 #include "base/text_file.h"
 #include "format/values.h"
 #include "runtime/status.h"
@@ -37,7 +38,6 @@ class ShellLexer {
     enum class Kind : std::uint8_t { kWord, kOperator, kRedirection };
     Kind kind = Kind::kWord;
     std::string_view text;  ///< A redirection includes its target.
-    bool opens_file = false;
   };
   explicit ShellLexer(std::string_view text) : text_(text) {}
 
@@ -90,11 +90,10 @@ class ShellLexer {
       while (skip(" ") || skip("\t")) {
       }
       std::string target(word());
-      const bool opens_file = !op.starts_with("<<") && !op.ends_with('&') && target != "/dev/null";
       const std::size_t quotes =
           std::erase_if(target, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
       if (op == "<<" || op == "<<-") documents_.push_back({target, op == "<<-", quotes == 0});
-      return Token{Token::Kind::kRedirection, text_.substr(begin, at_ - begin), opens_file};
+      return Token{Token::Kind::kRedirection, text_.substr(begin, at_ - begin)};
     }
     at_ = begin;
     return std::nullopt;
@@ -288,7 +287,9 @@ ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens, std::st
   using Token = ShellLexer::Token;
   ShellPipeline::Stage out{std::string(tokens.front().text.begin(), tokens.back().text.end())};
   out.at = static_cast<std::size_t>(tokens.front().text.data() - command.data());
-  out.redirects = std::ranges::any_of(tokens, &Token::opens_file);
+  for (const Token& token : tokens)
+    (token.kind == Token::Kind::kRedirection ? out.redirections : out.words).append(token.text) +=
+        ' ';
   for (const Token& token : tokens) {
     if (token.kind == Token::Kind::kRedirection || precedes_program(token.text)) continue;
     out.searches = is_one_of(program_named(token.text), {"grep", "egrep", "fgrep", "zgrep", "rg"});
@@ -298,40 +299,51 @@ ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens, std::st
   return out;
 }
 
-/// Interprets the exit statuses of a pipeline that has run.
-struct StageEnds {
-  std::span<const ShellPipeline::Stage> stages;
-  std::span<const int> statuses;
-  bool left_input = false;
+bool fits_in_message(const ShellPipeline::Stage& stage) {
+  return stage.text.size() <= kQuotedStageBytesMax && stage.text.find('\n') == std::string::npos;
+}
 
-  [[nodiscard]] bool may_not_have_run(std::size_t i) const {
-    return stages[i].redirects && (i == 0 ? left_input : statuses[i - 1] == kBrokenPipeStatus);
-  }
-  [[nodiscard]] bool failed(std::size_t i) const {
-    const bool lost_its_reader = statuses[i] == kBrokenPipeStatus && i + 1 != stages.size();
-    const bool found_no_match = statuses[i] == 1 && stages[i].searches && !may_not_have_run(i);
-    return statuses[i] != 0 && !lost_its_reader && !found_no_match;
-  }
-  [[nodiscard]] bool fits_in_message(std::size_t i) const {
-    return stages[i].text.size() <= kQuotedStageBytesMax &&
-           stages[i].text.find('\n') == std::string::npos;
-  }
-  [[nodiscard]] std::string name(std::size_t i) const {
-    return fmt::format("stage {} of {}{}", i + 1, stages.size(),
-                       fits_in_message(i) ? fmt::format(" ({})", stages[i].text) : "");
-  }
-  /// Adds the hint on how to allow status 1, but only for a program whose errors have another
-  /// status. The suggested group would hide a SIGPIPE from failed(), so it allows that itself.
-  void add_status_1_hint(std::size_t i, Hints& hints) const {
-    if (statuses[i] != 1 || (!stages[i].searches && !stages[i].compares) || may_not_have_run(i))
-      return;
-    hints.push_back(
-        fmt::format("if finding {} is no failure, write that stage as {{ {} || [ $? = 1{} ]; }}",
-                    stages[i].searches ? "no match" : "a difference",
-                    fits_in_message(i) ? stages[i].text : "STAGE",
-                    i + 1 < stages.size() ? fmt::format(" -o $? = {}", kBrokenPipeStatus) : ""));
-  }
-};
+std::string stage_name(const ShellPipeline::Stage& stage) {
+  return fmt::format("stage {} of {}{}", stage.number, stage.of,
+                     fits_in_message(stage) ? fmt::format(" ({})", stage.text) : "");
+}
+
+/// Returns the hint on how to allow status 1 of a grep or diff. With pipefail, a stage that another
+/// one follows must allow SIGPIPE too.
+std::string status_1_hint(const ShellPipeline::Stage& stage) {
+  return fmt::format("if finding {} is no failure, write that stage as {{ {} || [ $? = 1{} ]; }}",
+                     stage.searches ? "no match" : "a difference",
+                     fits_in_message(stage) ? stage.text : "STAGE",
+                     stage.ends_pipeline() ? "" : fmt::format(" -o $? = {}", kBrokenPipeStatus));
+}
+
+/// Returns whether the stage is a grep or diff whose status 1 counts as success. Before an &&, that
+/// status keeps the rest of the command from running, so it must not.
+bool pardons_status_1(const ShellPipeline& list, const ShellPipeline::Stage& stage,
+                      ShellPipeline::Option option) {
+  const bool is_final = list.ends_command && &stage == &list.stages.back();
+  return (stage.searches || stage.compares) && !list.pipefail &&
+         (!stage.ends_pipeline() || (is_final && option == ShellPipeline::Option::kPipe));
+}
+
+/// Returns the stage with status 0 in place of 1. Its redirections stay outside, because bash also
+/// has status 1 if it cannot open a file.
+std::string pardoned(const ShellPipeline::Stage& stage) {
+  return fmt::format("{{ ( {}) || (exit $(($? == 1 ? 0 : $?))); }} {}", stage.words,
+                     stage.redirections);
+}
+
+/// Returns a stage that runs `body`, and appends "INDEX STATUS" to the report if that fails. A trap
+/// does that even under `set -e`. `body` must confine `exit`, `exec` and traps to a subshell.
+std::string with_failure_report(std::string_view body, bool reads_status, std::size_t index,
+                                std::string_view to_report) {
+  const std::string trap = fmt::format(
+      "trap 'set -- $?; [ $1 = 0 ] || [ $1 = {} ] || echo {} $1 2>/dev/null {} || :' EXIT",
+      kBrokenPipeStatus, index, to_report);
+  if (!reads_status) return fmt::format("{{ {}; {}; }}", trap, body);
+  // Setting the trap changes $?, so it is restored.
+  return fmt::format("{{ spool_status=$?; {}; (exit $spool_status) && :; {}; }}", trap, body);
+}
 
 }  // namespace
 
@@ -341,31 +353,38 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
   out.is_lone = true;
   ShellLexer lexer(command);
   ShellNesting nesting;
-  std::vector<ShellLexer::Token> stage;
   ShellCommands commands;
-  std::string_view separator;  // It has ended the pipeline in `out.stages`.
-  bool has_pipe = false;
+  std::vector<ShellLexer::Token> stage;
+  std::vector<Stage> pipeline;
+  std::string_view separator;  // It has ended `pipeline`.
   bool hides_status = false;
-  const auto drop_pipeline = [&] {
-    if (out.stages.size() > 1 && !commands.pipefail) out.has_unchecked_pipe = true;
-    out.stages.clear();
-    out.is_lone = hides_status = false;
+  const auto leave_unchecked = [&](std::vector<Stage>& stages) {
+    if (!commands.pipefail && !std::ranges::all_of(stages, &Stage::ends_pipeline))
+      out.has_unchecked_pipe = true;
+    stages.clear();
+  };
+  const auto end_pipeline = [&] {
+    for (std::size_t i = 0; i < pipeline.size(); ++i) {
+      pipeline[i].number = i + 1;
+      pipeline[i].of = pipeline.size();
+    }
+    if (std::exchange(hides_status, false)) leave_unchecked(pipeline);
+    out.ends_command = !pipeline.empty();
+    std::ranges::move(std::exchange(pipeline, {}), std::back_inserter(out.stages));
   };
   while (const auto token = lexer.next()) {
     const std::string_view op = token->kind == Kind::kOperator ? token->text : "";
     const bool is_pipe = is_one_of(op, {"|", "|&"}) && !nesting.in_pattern();
     if (nesting.is_top() && (is_pipe || is_one_of(op, {";", "\n", "&&", "||", "&"}))) {
       if (!stage.empty()) {
-        out.stages.push_back(stage_of(std::exchange(stage, {}), command));
+        pipeline.push_back(stage_of(std::exchange(stage, {}), command));
         if (!is_pipe) separator = op;
       }
     } else {
       if (!separator.empty()) {
-        drop_pipeline();
-        out.condition_at = has_pipe && is_one_of(separator, {"&&", "||"})
-                               ? static_cast<std::size_t>(separator.data() - command.data())
-                               : std::string::npos;
-        separator = {};
+        end_pipeline();
+        if (std::exchange(separator, {}) != "&&") leave_unchecked(out.stages);
+        out.is_lone = false;
       }
       if (nesting.is_top() && nesting.at_command() && is_one_of(token->text, {"!", "coproc"}))
         hides_status = true;
@@ -374,89 +393,83 @@ ShellPipeline ShellPipeline::parse(std::string_view command) {
         out.has_unchecked_pipe = true;
       stage.push_back(*token);
     }
-    has_pipe = has_pipe || is_pipe;
     commands.accept(*token);
     if (token->kind == Kind::kOperator) nesting.accept_operator(op);
     if (token->kind == Kind::kWord) nesting.accept_word(token->text);
   }
-  if (!stage.empty()) out.stages.push_back(stage_of(stage, command));
+  if (!stage.empty()) pipeline.push_back(stage_of(stage, command));
+  end_pipeline();
   out.first_program = commands.first_program;
   out.pipefail = commands.pipefail;
   if (!lexer.is_closed() && !commands.pipefail)
     out.has_unchecked_pipe = command.find('|') != std::string_view::npos;
-  if (hides_status || separator == "&" || !lexer.is_closed() || !nesting.is_sound())
-    drop_pipeline();
+  if (separator == "&" || !lexer.is_closed() || !nesting.is_sound()) leave_unchecked(out.stages);
   return out;
 }
 
-std::string ShellPipeline::reporting(std::string command, int fd) const {
-  if (is_lone) return command + fmt::format("\necho \"${{PIPESTATUS[*]}}\" >&{}", fd);
-  // This runs exactly if the pipeline does, and passes $? on.
-  if (condition_at != std::string::npos)
-    command.insert(
-        condition_at,
-        fmt::format("{} (set -- \"$?\"; builtin printf + >&{}; exit \"$1\") 2>/dev/null ",
-                    command.substr(condition_at, 2), fd));
-  return command + fmt::format(R"(
-{{ spool_ends=("$?" "${{PIPESTATUS[@]}}"); builtin echo "${{spool_ends[@]:1}}" >&{}; }} 2>/dev/null
-builtin exit "$spool_ends")",
-                               fd);
-}
-
-std::vector<int> ShellPipeline::statuses_in(std::string_view report) const {
-  std::vector<int> out;
-  if (condition_at != std::string::npos) {
-    if (!report.starts_with('+')) return out;
-    report.remove_prefix(1);
-  }
-  for (report = report.substr(0, report.find('\n')); !report.empty();)
-    if (!number(take_field(report), out.emplace_back())) out.back() = status::kFailure;
-  return out;
-}
-
-std::string ShellPipeline::wrapping(std::string command, int fd) const {
-  if (stages.size() < 2) return {};
-  for (std::size_t i = stages.size() - 1; i-- > 0;) {
-    const std::string& text = stages[i].text;
-    // In dash, &> ends a command. In bash, `time` applies to the whole pipeline.
-    if (text.find("&>") != std::string::npos || text.starts_with("time ")) return {};
-    // Setting the trap would change the status of the command before the pipeline.
-    if (!is_lone && (text.find("$?") != text.npos || text.find("${?") != text.npos)) continue;
-    // The subshell confines `exit`, `exec` and traps. A trap still reports under `set -e`.
-    // dash can name no descriptor above 9, and the lower ones are the user's.
-    command.replace(stages[i].at, text.size(),
-                    fmt::format("{{ trap 'set -- $?; [ $1 = 0 ] || echo {} $1 2>/dev/null "
-                                ">>/proc/self/fd/{} || :' EXIT; ( {} ); }}",
-                                i, fd, text));
+std::string ShellPipeline::reporting(std::string command, Option option, int fd) const {
+  // dash can name no descriptor above 9, and the lower ones are the user's.
+  const std::string file = fmt::format("/proc/self/fd/{}", fd);
+  const std::string to_report = option == Option::kPipe ? fmt::format(">&{}", fd) : ">>" + file;
+  // This keeps `a | gzip >t && mv t f` from publishing the output of a failed `a`.
+  const std::string stop_after_failure = fmt::format(
+      " && {{ [ ! -s {0} ] || {{ read -r spool_status <{0}; exit \"${{spool_status#* }}\"; }}; }}",
+      file);
+  const bool checks_by_itself = command.find("PIPESTATUS") != std::string::npos;
+  for (std::size_t i = stages.size(); i-- > 0;) {
+    const Stage& stage = stages[i];
+    const auto has = [&](std::string_view part) {
+      return stage.text.find(part) != stage.text.npos;
+    };
+    const bool pardons = pardons_status_1(*this, stage, option);
+    std::string text = pardons ? pardoned(stage) : stage.text;
+    if (stage.ends_pipeline()) {
+      const bool ends_command_too = ends_command && i + 1 == stages.size();
+      if (stage.of > 1 && !ends_command_too && !checks_by_itself) text += stop_after_failure;
+    } else if (option == Option::kExec && has("&>")) {
+      continue;  // In dash, &> ends a command.
+    } else {
+      text = with_failure_report(pardons ? text : fmt::format("( {} )", text),
+                                 has("$?") || has("${?"), i, to_report);
+    }
+    command.replace(stage.at, stage.text.size(), text);
   }
   return command;
 }
 
-std::vector<int> ShellPipeline::wrapped_statuses_in(std::string_view report, int last) const {
-  std::vector<int> out(stages.size());
-  for (std::string_view line : split(report, '\n'))
-    if (std::size_t i = 0; number(take_field(line), i) && i < out.size() && !number(line, out[i]))
-      out[i] = status::kFailure;
-  out.back() = last;
-  return out;
-}
-
-void ShellPipeline::explain(std::span<const int> statuses, bool left_input, bool reports_1,
-                            CommandEnd& end) const {
-  // Under `set -e`, a failure ends the shell before its report.
-  const std::vector<int> assumed(stages.size(), end.status);
-  const StageEnds ends{stages, statuses.empty() ? std::span(assumed) : statuses, left_input};
-  if (ends.statuses.size() != stages.size()) return;
+void ShellPipeline::decide_status(std::string_view report, int shell_status, Option option,
+                                  const std::set<int>& preferred, CommandEnd& end) const {
+  // These are the failed stages by their index. `stages.size()` stands for the shell.
+  std::map<std::size_t, int> failures;
+  for (std::string_view line : split(report, '\n')) {
+    std::size_t index = 0;
+    if (int code = 0; number(take_field(line), index) && index < stages.size())
+      failures[index] = number(line, code) && code != 0 ? code : status::kFailure;
+  }
+  const auto has_shell_status = [&](const auto& failure) { return failure.second == shell_status; };
+  if (shell_status != 0 && std::ranges::none_of(failures, has_shell_status)) {
+    const bool names_last_stage = option == Option::kPipe && is_lone && stages.size() > 1;
+    failures[stages.size() - (names_last_stage ? 1 : 0)] = shell_status;
+  }
+  end.status = 0;
+  if (failures.empty()) return;
+  auto chosen =
+      std::ranges::find_if(failures, [&](const auto& f) { return preferred.contains(f.second); });
+  if (chosen == failures.end() && option == Option::kExec)
+    chosen = std::ranges::find_if(failures, has_shell_status);
+  if (chosen == failures.end()) chosen = failures.begin();
+  end.status = chosen->second;
+  const bool is_shell = chosen->first == stages.size();
+  if (!is_shell) end.stage = stage_name(stages[chosen->first]);
   for (std::size_t i = 0; i < stages.size(); ++i) {
-    if (end.status != 0 && (pipefail || i + 1 == stages.size())) {
-      ends.add_status_1_hint(i, end.hints);
-    } else if (!statuses.empty() && ends.failed(i) && end.ignored_failure.empty()) {
-      end.has_failed_stage = true;
-      if (statuses[i] == 1 && !reports_1) continue;
-      end.ignored_failure = fmt::format("{} exited with status {}", ends.name(i), statuses[i]);
-      if (end.status != 0) return;  // That may be why a later grep has found nothing.
-      ends.add_status_1_hint(i, end.hints);
-    }
+    const Stage& stage = stages[i];
+    const bool is_suspect = is_shell ? stage.ends_pipeline() : i == chosen->first;
+    if (end.status == 1 && is_suspect && (stage.searches || stage.compares) &&
+        !pardons_status_1(*this, stage, option))
+      end.hints.push_back(status_1_hint(stage));
+    if (i != chosen->first && failures.contains(i))
+      end.hints.push_back(
+          fmt::format("stage {} exited with status {}", stage.number, failures.at(i)));
   }
 }
 
@@ -504,26 +517,6 @@ std::string expanded_shell_argument(std::string_view command) {
     before = token->text;
   }
   return {};
-}
-
-void ShellPipeline::decide_status(std::span<const int> statuses, bool left_input,
-                                  const std::set<int>& preferred, CommandEnd& end) const {
-  CHECK(statuses.size() == stages.size());
-  std::vector<std::size_t> failed;
-  const StageEnds ends{stages, statuses, left_input};
-  for (std::size_t i = 0; i < stages.size(); ++i)
-    if (ends.failed(i)) failed.push_back(i);
-  end.status = 0;
-  if (failed.empty()) return;
-  const auto found =
-      std::ranges::find_if(failed, [&](std::size_t i) { return preferred.contains(statuses[i]); });
-  const std::size_t at = found != failed.end() ? *found : failed.front();
-  end.status = statuses[at];
-  if (stages.size() > 1) end.stage = ends.name(at);
-  ends.add_status_1_hint(at, end.hints);
-  for (const std::size_t i : failed)
-    if (i != at)
-      end.hints.push_back(fmt::format("stage {} exited with status {}", i + 1, statuses[i]));
 }
 
 }  // namespace spool

@@ -1,20 +1,17 @@
 #pragma once
-/// Detects a failed stage in the user's shell pipeline, such as `a` in `--pipe 'a | b'`. A shell
-/// reports only the last stage's status, and turning on pipefail would change what commands print.
-/// So CommandLauncher rewrites the command to write a report of its stages' statuses, and Command
-/// reads that report after the run. Nothing here does I/O.
+/// Detects a failed stage in the user's shell pipelines, such as `a` in `--pipe 'a | b'`. A shell
+/// reports only the last stage's status, and turning on pipefail would fail healthy commands. So
+/// CommandLauncher rewrites the command to report its failed stages, and Command reads that report
+/// after the run. Nothing here does I/O.
 ///
-/// A lone pipeline is one that is the whole command: `a | b`, but not `cd x; a | b`.
-/// - --pipe runs in bash, and uses reporting() and statuses_in(). A failed stage of a lone pipeline
-///   fails the run. In any other command, a failed stage of the last pipeline is only a warning.
-/// - --exec runs in sh, and uses wrapping() and wrapped_statuses_in(). A failed stage is only a
-///   warning. Status 1 is often harmless, as in `diff | wc -l`, so it normally gets no warning. It
-///   gets one if a lone pipeline has printed nothing for the target topic.
+/// The checked pipelines are those of the command's final && list: `b | c` and `d | e` in
+/// `a; b | c && d | e`. A failed stage ends that list, and fails the run. These are no failures:
+/// - SIGPIPE in a stage that another one follows;
+/// - status 1 of a grep or diff in such a stage, and with --pipe in the command's last stage too.
 ///
-/// SIGPIPE in a stage before the last does not count as a failure, nor does status 1 of a grep.
+/// A command that turns on pipefail gets the shell's stricter verdict.
 
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,62 +24,47 @@ inline constexpr const char* kPipefailHint =
     "to stop at a failed stage, begin the command with 'set -e; set -o pipefail;', but head, or a "
     "grep without a match, then fails the run too";
 
-/// Describes a command's last top-level pipeline, such as `b | c` in `a; b | c`.
+/// Describes the pipelines of a command's final && list.
 struct ShellPipeline {
   struct Stage {
     std::string text;
+    std::size_t at = 0;     ///< The position of `text` in the command.
     bool searches = false;  ///< It is a grep or rg, whose status 1 means that nothing was found.
     bool compares = false;  ///< It is a diff or cmp, whose status 1 means that something differs.
-    /// The stage has a file redirection, so status 1 may mean that the file could not be opened.
-    bool redirects = false;
-    std::size_t at = 0;  ///< The position of `text` in the command.
+    // These are the two parts of `text`, if that is a simple command.
+    std::string words = {};
+    std::string redirections = {};
+    std::size_t number = 1;  ///< It counts from 1 in each pipeline.
+    std::size_t of = 1;      ///< Its pipeline has so many stages.
+
+    [[nodiscard]] bool ends_pipeline() const { return number == of; }
   };
-  /// These are the stages of the last pipeline; a simple command is one stage. There are none if
-  /// that pipeline runs in the background, is negated, or could not be parsed.
+  /// These are the stages of all those pipelines, in order; a simple command is one stage. A
+  /// pipeline is left out if it runs in the background, is negated, or could not be parsed.
   std::vector<Stage> stages;
-  bool is_lone = false;   ///< The last pipeline is the whole command.
-  bool pipefail = false;  ///< The command turns pipefail on for the last pipeline.
-  /// In `a | b && c | d`, the position of the && (or ||). reporting() needs it, because `c | d` may
-  /// never run, and bash's PIPESTATUS then describes `a | b`. It is npos unless the last pipeline
-  /// has both such a condition and an earlier pipe.
-  std::size_t condition_at = std::string::npos;
+  bool is_lone = false;             ///< The command is one pipeline, and nothing else.
+  bool ends_command = false;        ///< The last of `stages` is also the command's last.
+  bool pipefail = false;            ///< The command turns pipefail on for those pipelines.
   bool has_unchecked_pipe = false;  ///< A pipe outside `stages` runs without pipefail.
   /// This is the name of the first program, without its folder. Builtins such as `set` and `cd` do
   /// not count.
   std::string first_program;
 
+  /// --pipe runs in bash, and expects a filter. --exec runs in sh, and its last stage says whether
+  /// the job has succeeded.
+  enum class Option : std::uint8_t { kExec, kPipe };
+
   /// Analyses a command whose syntax the shell has accepted. It never fails.
   [[nodiscard]] static ShellPipeline parse(std::string_view command);
-  /// For bash: extends the command to write PIPESTATUS, the statuses of `stages`, to the descriptor
-  /// `fd`.
-  [[nodiscard]] std::string reporting(std::string command, int fd) const;
-  /// Parses the report of a command from reporting(). Returns one status for each stage if the
-  /// pipeline ran. Otherwise the number of statuses may differ.
-  [[nodiscard]] std::vector<int> statuses_in(std::string_view report) const;
-  /// For sh, which has no PIPESTATUS: wraps each stage but the last, so that a failed stage writes
-  /// its own status to `fd`. Returns an empty string if there are fewer than two stages, or if the
-  /// rewrite could change the command's meaning.
-  [[nodiscard]] std::string wrapping(std::string command, int fd) const;
-  /// Parses the report of a command from wrapping(), and returns one status for each stage. The
-  /// last stage gets `last`, the shell's status. A stage that reported nothing gets 0.
-  [[nodiscard]] std::vector<int> wrapped_statuses_in(std::string_view report, int last) const;
-
-  // After a run, call decide_status() for a lone pipeline of --pipe, and otherwise explain().
-  // `statuses` is the parsed report, and `end` is the description of the run that they complete.
-  // `left_input` says that the command has not read all its input. Status 1 of a first stage such
-  // as `grep x >file` then counts as a failure, because the redirection may have failed.
-
-  /// Adds hints to `end`, and describes there the first failed stage that the shell has hidden.
-  /// `end.status` must hold the shell's status, and is not changed. `reports_1` says that a stage's
-  /// status 1 is worth a warning too, and so belongs in `end.ignored_failure`.
-  void explain(std::span<const int> statuses, bool left_input, bool reports_1,
-               CommandEnd& end) const;
-  /// Sets the status, the stage and the hints of `end` from the first failed stage. A failed stage
-  /// whose status is in `preferred` takes priority, such as 127 for a missing program, which makes
-  /// its neighbours fail too. If no stage has failed, the status is 0. Requires one status for each
-  /// stage.
-  void decide_status(std::span<const int> statuses, bool left_input, const std::set<int>& preferred,
-                     CommandEnd& end) const;
+  /// Returns the command, rewritten so that each failed stage writes its index and its status to
+  /// the file `fd`. The shell's own status covers the last stage of a pipeline.
+  [[nodiscard]] std::string reporting(std::string command, Option option, int fd) const;
+  /// Sets the status, the stage and the hints of `end` after a run. `report` is that file's text,
+  /// and `shell_status` is the shell's. A failure whose status is in `preferred` takes priority,
+  /// such as 127 for a missing program, which makes its neighbours fail too. Otherwise --exec has
+  /// the shell's status if that is a failure, and --pipe has that of the first failed stage.
+  void decide_status(std::string_view report, int shell_status, Option option,
+                     const std::set<int>& preferred, CommandEnd& end) const;
 };
 
 /// Returns whether the `set` commands at the start of the command turn pipefail on.

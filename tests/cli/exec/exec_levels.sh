@@ -32,7 +32,7 @@ done
 
 for round in 1 2; do
 	echo "k:$round" | spool produce keyed -K:
-	run spool consume keyed -g total --to totals --pipe 'sort | wc -l && true'
+	run spool consume keyed -g total --to totals --pipe 'sort | wc -l; true'
 	if [ "$round" = 1 ]; then expect_err_has 'has keys' pipefail; else expect_ok; fi
 	run spool consume keyed -g each --to results --exec cat
 	if [ "$round" = 1 ]; then expect_err_has 'has keys'; else expect_ok; fi

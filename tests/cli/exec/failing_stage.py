@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""A stage whose program fails warns, and shows as lag. A healthy one is silent."""
+"""A stage whose program fails stops, and shows as lag. A healthy one is silent."""
 
 import contextlib
 import itertools
@@ -37,33 +37,47 @@ def running(line):
 
 def earlier_stage_fails():
     run("seq 3 | spool produce in")
-    for command, failure in (("false | cat", "stage 1 of 2 (false) exited with status 1"),
-                             ("cat | exit 7 | cat", "stage 2 of 3 (exit 7) exited with status 7"),
-                             ("grep x missing | cat", "status 2"), ("grep x | cat", None),
-                             ("yes | head -n 0", None), ("false | echo default", None), ("cat | cat", None)):
+    for (command, failure), mode in itertools.product((
+            ("false | cat", "stage 1 of 2 (false) exited with status 1"),
+            ("cat | exit 7 | cat", "stage 2 of 3 (exit 7) exited with status 7"),
+            ("grep x missing | cat", "status 2"), ("grep x >missing/f | cat", "stage 1 of 2"),
+            ("set -eu; cd . && (exit 7) | cat", "status 7"), ("false; exit $? | cat", "status 1"),
+            ("cat | cat &&\n exit 7 | gzip >t && mv t published", "stage 1 of 2 (exit 7)"),
+            ("false || exit 7 | cat && ! false", "status 7"),
+            ("grep x | cat", None), ("cd . && grep x 2>&1 | sort >t && cat t", None), ("cat; yes | head -n 0", None),
+            ("tee t | diff - /dev/null | cat && cmp -s t /dev/null | cat", None), ("cat; false | cat || true", None),
+            ("cat; { false || true; } | cat", None), ("cat || false | cat && true", None)), ("--exec", "--pipe")):
         group = next(names)
-        done = run(f"spool consume in -g {group} --to out -q --strict --exec {quote(command)}")
-        assert [failure in line for line in warnings(done.err)] == [True] if failure else not done.err, done
-        equal(run(f"spool groups export {group}").out, "in,0,3\n")
-    equal(run("spool consume in -g printing --exec 'false | cat'").err, "")
-    done = run("spool consume in -g hinted --to out --exec 'false | cat'")
-    command = done.option("set -o pipefail;") + "false | cat"
-    stops(f"spool consume in -g checked --to out --exec {quote(command)}", status=1)
+        done = Run(f"spool consume in -g {group} --to out -q --strict {mode} {quote(command)}")
+        assert failure in done.err if failure else not done.err, done
+        equal((command, done.status, run(f"spool groups export {group}").out),
+              (command, *((1, "in,0,0\n") if failure else (0, "in,0,3\n"))))
+    assert not Path("published").exists()
+    stops("spool consume in -g stream --to out --stream --exec '(cat; exit 3) | cat'", status=1)
+    run("spool consume in -g letters --to out --dead-letter dead --exec '(grep -v 2 || exit 22) | cat'")
+    equal(values("dead", "-F '%v %h{spool.dlq.exit-status}\\n'"), ["2 22"])
+
+
+def last_stage_finds_nothing():
+    run("seq 3 | spool produce in")
+    for command in "cat | grep x", "cd . && grep x", "set -e; diff - /dev/null >t":
+        equal(run(f"spool consume in --pipe {quote(command)}").err, "")
+        stops(f"spool consume in --exec {quote(command)}", status=1).hint("is no failure")
+    for command in "grep x >missing/f", "cat | grep -q x && touch never":
+        stops(f"spool consume in --pipe {quote(command)}", status=1)
 
 
 def pipeline_means_the_same_as_in_sh():
     run("echo record | spool produce in; echo inherited >nine")
     for command in ("cat|tr a-z A-Z;", """echo "a | b" 'c )' \\| $# $? $0 | cat # d | e""", "cat |\n # a | b\n cat",
                     "cat <<END | cat\na | $(echo b)\nEND", "exec cat | cat", "cat <&9 | cat", "cat | exit 3",
-                    "{ set -e; echo a; false; echo b; } | cat", "(trap 'echo end' EXIT; cat) | cat",
+                    "(trap 'echo end' EXIT; cat) | cat",
                     "case a in a|b) cat;; esac | cat", "! cat | false",
-                    "./missing | echo a", "sh -c 'kill -9 $$' | echo a", "yes | head -n 1",
+                    "(exit 7); echo $? | cat", "grep -c x <<END | cat && echo b\na\nEND", "yes | head -n 1",
                     "grep -E 'Sig(Ign|Blk)' /proc/self/status | cat", "echo $(echo a # it's\n) ') | b' | cat"):
-        plain, wrapped = next(names), next(names)
-        job = f"spool consume in -q --exec {quote(command)} 9<nine"
-        want, got = Run(f"{job} -g {plain}"), Run(f"{job} -g {wrapped} --to {wrapped}")
-        equal((command, got.status, values(wrapped), got.err.replace(wrapped, plain)),
-              (command, want.status, want.out.splitlines(), want.err))
+        want = Run(f"spool consume in -q 9<nine --run sh -c {quote(command)}")
+        got = Run(f"spool consume in -q 9<nine --exec {quote(command)}")
+        equal((command, got.status, got.out), (command, want.status, want.out))
 
 
 def signal_reaches_an_earlier_stage():
@@ -140,6 +154,6 @@ def first_retry_commits_the_start():
             eventually(mode, lambda group=group: Run(f"spool groups export {group}").out == "in,0,0\n")
 
 
-main(earlier_stage_fails, pipeline_means_the_same_as_in_sh, signal_reaches_an_earlier_stage,
+main(earlier_stage_fails, last_stage_finds_nothing, pipeline_means_the_same_as_in_sh, signal_reaches_an_earlier_stage,
      ten_failures_below_the_limit, state_key_in_two_partitions, finished_jobs_run_again, dead_letters_for_a_sink,
      emptied_sink, first_failure_commits_the_start, first_retry_commits_the_start)

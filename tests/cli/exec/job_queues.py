@@ -45,13 +45,12 @@ def test_waiting_retries_make_room_except_in_an_outage(root):
 
 def test_failed_stages(root):
     run = numbers(root, 2)
-    for command, out, warnings in (
+    for command, out, fails in (
             ("read n; (echo x; exit 22) | cat", "x", 1), ("set -eu; (exit 22) | wc -l", "0", 1),
-            ("false | (exit 22) | wc -l", "0", 1), ("false | wc -l", "0", 0), ("yes | head -1", "y", 0),
+            ("false | (exit 22) | wc -l", "0", 1), ("false | wc -l", "0", 1), ("yes | head -1", "y", 0),
             ("(exit 7); echo $? | cat", "7", 0), ("set -- a; echo $1 | cat", "a", 0),
             ("echo a || (exit 22) | cat", "a", 0), ("cat <<E | cat\nb\nE", "b", 0)):
-        equal((command, run(f"consume t --strict --exec '{command}'"), run.said.count("warning")),
-              (command, [out] * 2, warnings))
+        equal((command, run(f"consume t --strict --exec '{command}'", fails)), (command, [out] * (1 if fails else 2)))
     for start in "set -o pipefail;", "set -e; set -o pipefail &&", "\nset -euo pipefail\n":
         equal(run(f"consume t --exec '{start} grep 0 | cat'", 1), ["0"])
 

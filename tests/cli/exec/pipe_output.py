@@ -64,7 +64,7 @@ def large_result():
 
 def stages():
     run("seq 3 | spool produce in")
-    for command, warns, advises in (
+    for command, fails, advises in (
             ("cd . && sed '$q3' | sort", True, False),
             ("set -eu; IFS=,; sed '$q3' | sort # note", True, False),
             ("false || sed '$q3' | sort;", True, False),
@@ -72,8 +72,8 @@ def stages():
             ("sed '$q3' | sort || cat | cat", False, True),
             ("cd . && grep x | sort", False, False),
             ("cat; yes | head -n 1", False, False),
-            ("cat; false && cat | cat", False, False),
-            ("cd . && cat | sed '$q3'", False, False),
+            ("cat; false && cat | cat", True, False),
+            ("cd . && cat | sed '$q3'", True, False),
             ("cat; exit 0; false | cat", False, False),
             ("trap 'echo $? $#' EXIT; cat | cat", False, False),
             ("cat | (sed '$q3' | sort)", False, True),
@@ -83,9 +83,9 @@ def stages():
         shell = subprocess.run(["bash", "--norc", "-c", command], input="1\n2\n3\n", capture_output=True, text=True,
                                check=False)
         for batch in ("", "--batch 3"):
-            done = run(f"spool consume in {batch} --pipe {quote(command)}", status=min(shell.returncode, 1))
-            assert (done.out, "warning" in done.err, "not checked" in done.err) == (shell.stdout, warns, advises), done
-        if (warns or advises) and "||" not in command:
+            done = run(f"spool consume in {batch} --pipe {quote(command)}", status=int(fails))
+            assert (done.out, "not checked" in done.err) == (shell.stdout, advises), done
+        if advises and "||" not in command:
             stops("spool consume in --pipe " + quote(done.option("'(set .*pipefail;)'") + command))
 
 

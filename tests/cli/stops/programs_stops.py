@@ -137,8 +137,8 @@ def skip_passes_no_earlier_failure():
 def status_1():
     many = [str(n) for n in range(300000)]
     for flag, around, stage, lines, wanted in (
-            ("--pipe", "{} | sed -n '2{{p;q}}'", "diff /dev/null -", many, ["> 10", "> 0"]),
-            ("--pipe", "cd . && {}", "grep 7", ["7"], ["7"]),
+            ("--pipe", "set -o pipefail; {} | sed -n '2{{p;q}}'", "diff /dev/null -", many, ["> 10", "> 0"]),
+            ("--pipe", "{} && true", "grep 7", ["7"], ["7"]),
             ("--pipe", "set -e; set -o pipefail; {} | sort", "grep 7", ["7"], ["7"]),
             ("--exec", "{}", "grep 7", ["7"], ["7"])):
         for name, job in jobs(kinds=["consume"]):

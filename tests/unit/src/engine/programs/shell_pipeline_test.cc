@@ -5,7 +5,7 @@
 namespace spool {
 namespace {
 
-TEST(ShellPipeline, FindsTheStagesOfOnePipeline) {
+TEST(ShellPipeline, FindsTheStagesOfTheFinalList) {
   const std::vector<std::pair<std::string_view, std::size_t>> commands{
       {"cat", 1},
       {"a|b |& c;\n", 3},
@@ -15,9 +15,8 @@ TEST(ShellPipeline, FindsTheStagesOfOnePipeline) {
       {"case $a in (b|c) d;; e|f) if g; then h; fi esac | i", 2},
       {"[[ a && ( b || c ) ]] | (( 1 | 2 << 3 )) | d <(e | f)", 3},
       {"a <<'END' | b\nc; d | e\nEND", 2},
-      {"a | b; c", 0},
-      {"a | b && c", 0},
-      {"a | b\nc", 0},
+      {"a; b | c &&\n d && e | f", 5},
+      {"a || b | c && ! d", 2},
       {"a | b &", 0},
       {"! a | b", 0},
       {"a | b \\", 0},
@@ -25,27 +24,30 @@ TEST(ShellPipeline, FindsTheStagesOfOnePipeline) {
   };
   for (const auto& [command, stages] : commands) {
     const ShellPipeline pipeline = ShellPipeline::parse(command);
-    EXPECT_EQ(pipeline.is_lone ? pipeline.stages.size() : 0, stages) << command;
-    EXPECT_TRUE(pipeline.is_lone || pipeline.has_unchecked_pipe) << command;
+    EXPECT_EQ(pipeline.stages.size(), stages) << command;
+    EXPECT_TRUE(stages > 0 || pipeline.has_unchecked_pipe) << command;
   }
-  EXPECT_TRUE(ShellPipeline::parse("{ a | b; }").has_unchecked_pipe);
+  for (const char* const command : {"{ a | b; }", "a | b; c", "a | b\nc", "a | b && c || d"})
+    EXPECT_TRUE(ShellPipeline::parse(command).has_unchecked_pipe) << command;
+  EXPECT_FALSE(ShellPipeline::parse("a | b && c").has_unchecked_pipe);
   EXPECT_FALSE(ShellPipeline::parse("a '|' || b").has_unchecked_pipe);
 }
 
-TEST(ShellPipeline, ExcusesOnlyAnEarlyBrokenPipeAndAnEmptySearch) {
-  const auto status = [](std::string_view command, const std::vector<int>& statuses) {
+TEST(ShellPipeline, ChoosesAmongSeveralFailures) {
+  using enum ShellPipeline::Option;
+  const auto status = [](ShellPipeline::Option option, std::string_view report, int shell) {
     CommandEnd end;
-    ShellPipeline::parse(command).decide_status(statuses, false, {75}, end);
+    ShellPipeline::parse("a | b | c").decide_status(report, shell, option, {75}, end);
     return end.status;
   };
-  EXPECT_EQ(status("sort | head", {141, 0}), 0);
-  EXPECT_EQ(status("sort | head", {0, 141}), 141);
-  EXPECT_EQ(status("LC_ALL=C /bin/grep a | stdbuf -oL rg b", {1, 1}), 0);
-  EXPECT_EQ(status("grep a | cat", {2, 0}), 2);
-  EXPECT_EQ(status("python3 grep | cat", {1, 0}), 1);
-  EXPECT_EQ(status("{ grep a; false; } | cat", {1, 0}), 1);
-  EXPECT_EQ(status("cat | grep a >/missing/b", {141, 1}), 1);
-  EXPECT_EQ(status("a | b", {1, 75}), 75);
+  for (const auto option : {kExec, kPipe}) {
+    EXPECT_EQ(status(option, "", 0), 0);
+    EXPECT_EQ(status(option, "", 141), 141);
+    EXPECT_EQ(status(option, "1 4\n0 3\n", 0), 3);
+    EXPECT_EQ(status(option, "0 3\n1 75\n", 1), 75);
+  }
+  EXPECT_EQ(status(kPipe, "0 3\n", 4), 3);
+  EXPECT_EQ(status(kExec, "0 3\n", 4), 4);
 }
 
 }  // namespace
