@@ -83,11 +83,10 @@ Result<void> check_program(const Args& args, const ConsumeOptions& read) {
         Errc::kUsage,
         "one run of --pipe gets all partitions, so --partitions keep requires -J or --batch");
   if ((args.has("origin-headers") || args.value("timestamps") == "keep") && !read.json &&
-      !read.group.stream && !read.group.keep_metadata)
+      !read.group.keeps_metadata())
     return fail(Errc::kUsage,
-                fmt::format("with {}, --{} requires {}", read.group.flag(),
-                            args.has("origin-headers") ? "origin-headers" : "timestamps keep",
-                            read.group.pipe ? "-J" : "--stream, --keep-metadata or -J"));
+                fmt::format("with {}, --{} requires -J", read.group.pipe ? "--pipe" : "--batch",
+                            args.has("origin-headers") ? "origin-headers" : "timestamps keep"));
   return {};
 }
 

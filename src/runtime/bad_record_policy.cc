@@ -7,17 +7,18 @@ BadRecordPolicy::Action BadRecordPolicy::action(RecordFault fault) const {
   switch (fault) {
     case RecordFault::kUndecodable:
       return skip_undecodable ? Action::kSkip : unless_skipped;
-    case RecordFault::kUnprintable:
-      return Action::kSkip;
     case RecordFault::kCommand:
       return unless_skipped;
     case RecordFault::kUntestable:
+    case RecordFault::kUnprintable:
       // A search must get through a topic of mixed values, and the topic still has the record.
-      if (!reads_text && (!dead_letter || strict)) return Action::kSkip;
+      if (!reads_text && (strict || (searches && !dead_letter))) return Action::kSkip;
+      break;
+    case RecordFault::kRefused:
+      if (!reads_text) return unless_skipped;
       break;
     case RecordFault::kMalformed:
     case RecordFault::kTransform:
-    case RecordFault::kRefused:
       break;
   }
   return on_bad_skip ? Action::kSkip : unless_skipped;
@@ -27,7 +28,8 @@ std::string_view BadRecordPolicy::skip_hint(RecordFault fault) const {
   if (!stops(fault) || fault == RecordFault::kCommand) return {};
   if (fault == RecordFault::kUndecodable)
     return strict ? "" : "--skip-undecodable skips such records";
-  if (!reads_text) return {};
+  if (!reads_text)
+    return strict || fault == RecordFault::kRefused ? "" : "--on-bad skip leaves out such records";
   if (fault == RecordFault::kRefused) return "--on-bad skip leaves such results out";
   return "fix the cause and run the command again, or leave out bad records with --on-bad skip";
 }

@@ -38,18 +38,20 @@ struct BadRecordPolicy {
   bool on_bad_skip = false;       ///< --on-bad skip was given.
   bool skip_undecodable = false;  ///< --skip-undecodable was given.
   bool strict = false;            ///< --strict was given.
+  /// Consume or replay saves no position, and lacks --on-bad stop.
+  bool searches = true;
 
   enum class Action : std::uint8_t { kStop, kSkip, kDeadLetter };
   /// Returns the action for a fault. A record that is not skipped gets kDeadLetter with
   /// --dead-letter, and otherwise kStop. The faults are skipped as follows:
   ///
-  /// - kMalformed, kTransform, kRefused, kUntestable: with --on-bad skip.
+  /// - kMalformed, kTransform, kUntestable, kUnprintable: with --on-bad skip.
+  /// - kRefused: with --on-bad skip in produce.
   /// - kUndecodable: with --skip-undecodable.
-  /// - kUnprintable: always.
   /// - kCommand: never.
   ///
-  /// Consume and replay also skip kUntestable by default, so that a search gets through a topic of
-  /// mixed values. --dead-letter turns that default off, unless --strict is given too.
+  /// A search also skips kUntestable and kUnprintable by default, so that it gets through a topic
+  /// of mixed values. In consume and replay, --strict overrides --dead-letter for those two.
   ///
   /// The caller passes a kSkip record to RecordCounters::skip(), which fails under --strict.
   [[nodiscard]] Action action(RecordFault fault) const;

@@ -97,7 +97,7 @@ def outage(seconds):
         server.outage = seconds
         threading.Thread(target=server.serve_forever, daemon=True).start()
         feed("http", 0, 40)
-        subprocess.run(consume("http", "-j", "4", "--keep-metadata", "--retry-on", "75", "--retry-delay", "200ms",
+        subprocess.run(consume("http", "-j", "4", "--retry-on", "75", "--retry-delay", "200ms",
                                "--dead-letter", "dead", "--run", sys.executable, "-c", FETCH,
                                f"http://127.0.0.1:{server.server_port}/"),
                        check=True, env=dict(os.environ, no_proxy="*"))

@@ -188,6 +188,7 @@ class Generator:
         store, offsets = self.offset_store()
         command = words("spool consume", source, store, self.maybe(0.25, self.position()), self.maybe(0.25, *FILTERS),
                         self.maybe(0.4 * single, f"-c {self.number()}"),
+                        self.maybe(0.1, "--where '. > 2' --on-bad skip"),
                         self.maybe(0.2, "--reset latest", "--reset earliest", "--fail-empty",
                                    "--reset error" if single else ""))
         flags, output = self.record_format(single)

@@ -42,6 +42,12 @@ struct FilterOptions {
   /// --last-per-key is given. Tombstones then pass --grep, --where and --header.
   bool last_per_key = false;
   std::vector<std::string> where;  ///< All of these expressions of --where must be true.
+  /// A tombstone passes --where if the record that it deletes may have passed, so that the target
+  /// loses that key too. Otherwise it passes only if the expressions are true without a value.
+  bool forwards_tombstones = false;
+  /// The expressions that make the keys of stored records. --where drops a tombstone for which one
+  /// of them has no key.
+  std::vector<JsonQuery> key_queries;
   /// The expression of --jq, if its results are printed rather than stored in a topic.
   std::optional<JsonQuery> jq;
 };

@@ -43,7 +43,8 @@ Error RecordDecoder::bad_record_error(const FetchedRecord& stored) const {
   if (bad_.fault == RecordFault::kUndecodable)
     return bad_.why.with_hint(std::string(policy_.skip_hint(bad_.fault)));
   return bad_.why.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()))
-      .with_hint(std::string(serdes_.value ? "" : schema_hint(decoded_->value.value_or(""))));
+      .with_hint(std::string(serdes_.value ? "" : schema_hint(decoded_->value.value_or(""))))
+      .with_hint(std::string(policy_.skip_hint(bad_.fault)));
 }
 
 Result<RecordDecoder::Selection> RecordDecoder::leave_out(const FetchedRecord& stored,

@@ -104,11 +104,13 @@ class RecordFilter {
   };
   [[nodiscard]] Result<void> compile_greps(const FilterOptions& options);
   [[nodiscard]] bool grep_selects(const RecordView& record) const;
+  [[nodiscard]] bool where_passes_tombstone(const JsonInput& input) const;
   [[nodiscard]] Outcome test_json(const JsonInput& input) const;
 
   bool needs_objects_ = false;
   bool invert_match_ = false;
   bool all_tombstones_ = false;  ///< With --last-per-key, they pass --grep, --where and --header.
+  bool forwards_tombstones_ = false;
   bool filters_ = false;
   bool filters_besides_grep_ = false;
   TimestampMs not_before_;
@@ -125,6 +127,7 @@ class RecordFilter {
   std::shared_ptr<std::vector<std::atomic<bool>>> multiline_met_;
   LiteralSet required_;
   std::vector<JsonQuery> where_;
+  std::vector<JsonQuery> key_queries_;
   std::optional<JsonQuery> jq_;
   mutable JsonResults results_;
   std::shared_ptr<EscapeWatch> escapes_;

@@ -18,6 +18,7 @@ struct ShapeOptions {
   std::optional<JsonQuery> key_from;     ///< --key-from computes the key from the value.
   std::optional<TimestampMs> timestamp;  ///< Every record gets this timestamp.
   bool timestamps_now = false;           ///< `--timestamps now` gives each record the current time.
+  bool timestamps_keep = false;  ///< `--timestamps keep` is given, and not just the default.
   std::optional<JsonQuery> timestamp_from;  ///< --timestamp-from computes the time from the value.
   std::optional<TimeFormat> timestamp_format;  ///< --timestamp-format says how times are written.
   std::vector<HeaderArgument> headers;         ///< These are added after the record's own headers.

@@ -12,10 +12,7 @@ Result<InputFilter::Verdict> InputFilter::test(const ProducerRecord& record, std
       {Offset(-1), record.timestamp, record.key, record.value, &headers_}, topic);
   if (wanted == true && evidence != nullptr && !has_jq_) evidence->gave_data = true;
   if (wanted == true) return Verdict::kWanted;
-  // A blank line is not a bad record, because jq skips it too.
-  if (!wanted && (wanted.error().skip_cause != RecordCounters::Cause::kNotJson ||
-                  record.value->find_first_not_of(" \t\r") != std::string_view::npos))
-    return fail(wanted.error().why);
+  if (!wanted) return fail(wanted.error().why);
   return JsonQuery::doubts_in_thread().suggest_typo(before, reads_table_)
              ? Verdict::kFilteredByLikelyTypo
              : Verdict::kFiltered;

@@ -27,7 +27,7 @@ class CommandOutput {
   /// Makes records from the front of `text`, and removes what it has used. An incomplete last
   /// record stays for the next call, unless `eof` says that the output ends here. Fails at the
   /// first bad record that is not skipped; earlier records have then been added. If the command
-  /// printed nothing for a tombstone, --keep-metadata may forward the tombstone.
+  /// printed nothing for a tombstone, the tombstone may be forwarded.
   [[nodiscard]] Result<void> parse(Buffer& text, bool eof);
 
  private:

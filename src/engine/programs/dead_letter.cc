@@ -10,7 +10,6 @@
 namespace spool {
 namespace {
 
-constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 constexpr std::size_t kDeadLetterErrorBytes = 2048;
 constexpr std::size_t kDeadLetterBytesMax = kRecordBytesMax + (std::size_t{1} << 20);
 /// This limit is tried if the cluster's policy refuses the larger one.
@@ -83,7 +82,7 @@ Result<void> DeadLetters::add(TopicProducer& topic, const ProducerRecord& origin
                               const Facts& facts, const Error& cause, const Send& send) {
   std::vector<HeaderView> headers;
   for (const HeaderView& header : original.headers)
-    if (!header.name.starts_with(kDeadLetterPrefix)) headers.push_back(header);
+    if (!is_dead_letter_header(header)) headers.push_back(header);
   const auto added = dead_letter_headers(original, facts);
   for (const auto& [name, value] : added)
     headers.push_back({name, value});

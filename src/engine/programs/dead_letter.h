@@ -16,6 +16,11 @@
 
 namespace spool {
 
+/// Returns whether the header says where a dead letter came from, or why it failed.
+[[nodiscard]] inline bool is_dead_letter_header(const HeaderView& header) {
+  return header.name.starts_with("spool.dlq.");
+}
+
 /// Opens the dead-letter topic. A missing topic is created with the partitions and configs of
 /// `spec`, but keeps its records for ever. The new topic also accepts as large a record as the
 /// cluster allows, because a dead letter has more headers than the original, and may be less

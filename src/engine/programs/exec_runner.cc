@@ -170,8 +170,15 @@ bool ExecRunner::accept(const InputRecord& record) {
     reject(record, *refusal);
     return true;
   }
-  results_.records.warn_if_split(record, options_.batch > 1);
   PartitionJobs& partition = partitions_[record.id];
+  if (context_.rules.bypasses_command(record)) {
+    Job& job = partition.add(options_, record.at, ++serial_);
+    job.add(record, false);
+    job.stage = Stage::kUnparsed;
+    partition.recount(job);
+    return true;
+  }
+  results_.records.warn_if_split(record, options_.batch > 1);
   if (job_cache_ != nullptr && has_filling_job(partition) &&
       job_cache_->ends_before(partition.jobs.back(), record.stored.offset))
     partition.jobs.back().close();
@@ -183,8 +190,7 @@ bool ExecRunner::accept(const InputRecord& record) {
 }
 
 std::int64_t ExecRunner::lines_wanted(int id) const {
-  const bool keeps_originals = options_.dead_letter || options_.keep_metadata;
-  if (options_.batch == 1 || keeps_originals || context_.rules.key_delimiter) return 0;
+  if (options_.batch == 1 || options_.dead_letter || context_.rules.key_delimiter) return 0;
   if (job_cache_ != nullptr && job_cache_->expects_records(id)) return 0;
   const auto found = partitions_.find(id);
   if (found == partitions_.end() || !has_filling_job(found->second)) return options_.batch;
@@ -519,7 +525,8 @@ Result<void> ExecRunner::validate_output(int id, PartitionJobs& partition, Job& 
 
 Result<void> ExecRunner::refuse_output(Job& job, Error why) {
   if (options_.bad_records.dead_letters(RecordFault::kRefused) && is_bad_record(why))
-    return on_failure(job, Outcome::kRejected, *job.command->poll(), why.message());
+    return on_failure(job, Outcome::kRejected, job.command ? *job.command->poll() : CommandEnd(),
+                      why.message());
   job.stage = Stage::kFailed;
   why.context += "; " + context_.uncommitted(job.at, job.first());
   if (!is_bad_record(why)) return fail(why);
@@ -541,6 +548,7 @@ void ExecRunner::remember_end(int id, PartitionJobs& partition, Job& job) {
 Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
   ResultBuilder& records = results_.records;
   const ResultOrigin origin = job.origin(id);
+  if (!job.command) return records.add_tombstone(origin, pass);  // It has bypassed the command.
   CommandOutput output(context_.rules, records, origin, pass);
   const std::int64_t before = records.added.results;
   job.command->rewind();

@@ -102,7 +102,6 @@ class InputQueue final : public ProgramInput {
       : counters_(counters), rules_(rules) {}
 
   std::vector<Partition> partitions;
-  std::set<std::string, std::less<>> topics;  ///< has_topic() is true for these.
   /// has_topic() is always true, as produce may read dumps of any topic.
   bool has_any_topic = false;
   bool is_ended = false;       ///< The caller will add no more records.
@@ -167,9 +166,10 @@ class InputQueue final : public ProgramInput {
   void give_back(std::int64_t records) override { counters_.give_back(records); }
   void rewind(int id, Offset offset) override;
   InputPlace place(const TopicPartition& at, Offset offset) const override;
-  /// Returns whether `name` is an input topic.
-  bool has_topic(const std::string& name) const override {
-    return has_any_topic || topics.contains(name);
+  bool has_topic(const std::string& name, std::optional<int> id) const override {
+    const auto is_named = [&](const Partition& p) { return p.at.topic == name; };
+    return has_any_topic || (id ? is_named(partitions[static_cast<std::size_t>(*id)])
+                                : std::ranges::any_of(partitions, is_named));
   }
 
  private:

@@ -22,7 +22,7 @@ void ExecJob::add(const InputRecord& record, bool traces_key) {
   entries_.push_back({stored.offset, stored.timestamp, input_.size(),
                       std::optional<std::string>(record.decoded_key)});
   copied_bytes_ += record.decoded_key.value_or("").size();
-  if (options_.dead_letter || options_.keep_metadata)
+  if (options_.dead_letter || options_.keeps_metadata())
     copied_bytes_ += originals_.emplace_back(stored, options_.dead_letter.has_value()).bytes();
   if (input_.empty()) input_.reserve(record.text.size() + record.ending.size());
   input_.append(record.text).append(record.ending);
@@ -77,7 +77,7 @@ const std::vector<std::size_t>& ExecJob::keys() {
 ResultOrigin ExecJob::origin(int id) const {
   return {.id = id,
           .offset = first(),
-          .original = options_.keep_metadata ? &original() : nullptr,
+          .original = options_.keeps_metadata() ? &original() : nullptr,
           .partition = partition_,
           .keys = &traced_,
           .had_keys = has_keys_};

@@ -45,7 +45,7 @@ class ExecJob {
   /// partition.
   void add(const InputRecord& record, bool traces_key);
   /// Appends a block of at most lines_wanted() records. It must not be used with --dead-letter or
-  /// --keep-metadata, which need originals: copies of the records as they were read.
+  /// without --batch, which need originals: copies of the records as they were read.
   void add_lines(const InputLines& lines, char delimiter);
   /// Returns how many more records fit into --batch, or 0 if a block might exceed the memory limit.
   [[nodiscard]] std::int64_t lines_wanted() const;
@@ -81,7 +81,7 @@ class ExecJob {
   [[nodiscard]] JobVariables variables() const;
   /// Describes the range as the source of results. `id` is that of its input partition.
   [[nodiscard]] ResultOrigin origin(int id) const;
-  /// Returns the range's first record as it was read. It requires --dead-letter or --keep-metadata.
+  /// Returns the range's first record as it was read. A batch has it only with --dead-letter.
   [[nodiscard]] const RecordCopy& original() const { return originals_[begin_]; }
 
   /// Shortens the current range to at most so many records. The rest becomes the next range.

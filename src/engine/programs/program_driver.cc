@@ -47,10 +47,8 @@ Result<void> ProgramDriver::start(Job job) {
   for (const Partition& p : job.partitions)
     targets.routes.push_back(p.route);
   TRY(with_refusal_hints(output_.start(std::move(targets))));
-  for (const Partition& p : job.partitions) {
+  for (const Partition& p : job.partitions)
     queue_.partitions.push_back({p.at, p.start ? *p.start : Offset(output_.count_processed())});
-    queue_.topics.insert(p.at.topic);
-  }
   context_.late_advice.file = resume_file();
   runner_ = make_runner(context_);
   TRY(runner_->resolve_commit());

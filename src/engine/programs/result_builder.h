@@ -57,8 +57,12 @@ class ResultBuilder {
   /// parsing the output. Fails if those options are invalid. Call it again after each
   /// ProgramOutput::resolve_commit(), which may replace the topic that the route points to.
   [[nodiscard]] Result<void> open();
-  /// Drops the cached route. Call it after each commit, because a topic may gain partitions.
-  void forget_route() { route_.first = -1; }
+  /// Drops the cached route. Call it after each commit, because a topic may gain partitions, or get
+  /// other configs.
+  void forget_route() {
+    route_.first = -1;
+    age_limit_.first = nullptr;
+  }
   /// Returns a new parser that splits the program's output into records for add(). It requires that
   /// results go to a topic.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
@@ -70,10 +74,12 @@ class ResultBuilder {
                                  const ResultOrigin& origin, Pass pass = Pass::kAdd);
   /// Handles an --exec command that has printed nothing, which normally adds no result.
   ///
-  /// The exception is a tombstone under --keep-metadata that the command saw only as an empty
+  /// The exception is a tombstone that the command got by itself, and saw only as an empty
   /// value. It is added to the results, so that its key is deleted in the target too. With several
   /// input topics it is dropped with a warning, because it might delete another topic's key.
   [[nodiscard]] Result<void> add_no_output(const ResultOrigin& origin, Pass pass);
+  /// Adds `origin.original`, which is a tombstone, as its own result.
+  [[nodiscard]] Result<void> add_tombstone(const ResultOrigin& origin, Pass pass);
   /// Adds a result that is `origin.original` with a new value, faster than add() would. Returns
   /// false, and adds nothing, if the line needs add(), as when the original has headers.
   [[nodiscard]] Result<bool> add_value(std::string_view value, const ResultOrigin& origin);
@@ -136,7 +142,6 @@ class ResultBuilder {
     kSpreadKey,
     kKeySchema,
     kStateKey,
-    kTopic,
     kCount,
   };
   /// Returns true the first time that it is called for `warning`.
@@ -149,7 +154,8 @@ class ResultBuilder {
     return route_.second;
   }
   /// Returns the route to the topic that the result names, if that is one of several --to topics.
-  /// Otherwise returns route_of(id).
+  /// Returns route_of(id) if it names that target, its input's topic or none. Any other topic makes
+  /// it a bad result.
   [[nodiscard]] Result<ResultRoute> route_for(const ParsedRecord& parsed, int id);
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
@@ -158,6 +164,8 @@ class ResultBuilder {
                                                                   const TopicProducer& topic,
                                                                   const JsonInput* fields,
                                                                   Pass pass);
+  [[nodiscard]] TimestampMs inherited_time(TimestampMs time, const TopicProducer& topic);
+  void drop_dead_letter_headers(ProducerRecord& record);
   [[nodiscard]] bool hides_tombstone(const ResultOrigin& origin) const;
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
   void warn_of_text_key(std::string_view hint);
@@ -171,10 +179,13 @@ class ResultBuilder {
   bool is_plain_ = false;  ///< Each line is just a value, and no option changes or filters it.
   /// This caches the last route, with its partition id.
   std::pair<int, ResultRoute> route_{-1, {}};
-  /// The last topic name in a result for which route_for() fell back to route_of(). Remembering it
-  /// saves checking the name again.
-  std::string checked_topic_;
+  /// The last partition id and topic name for which route_for() fell back to route_of().
+  /// Remembering them saves checking the name again.
+  std::pair<int, std::string> checked_topic_{-1, {}};
+  /// This caches for how many milliseconds the last target keeps a record.
+  std::pair<const TopicProducer*, std::int64_t> age_limit_{nullptr, -1};
   std::vector<HeaderView> headers_;
+  std::vector<HeaderView> kept_headers_;
   std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;
 };
 

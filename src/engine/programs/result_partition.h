@@ -11,7 +11,7 @@
 ///   3. If the result names another partition than its input's, it goes there.
 ///   4. A result with its input's key goes where a copy of the input would (ResultRoute::Copies).
 ///   5. A result without a key follows its input in a replay. In other commands it does so if it
-///      names the input's partition, or inherits the input's metadata (as with --keep-metadata).
+///      names the input's partition, or inherits the input's metadata, as with --exec.
 ///
 /// The topic's partitioner places every other result.
 

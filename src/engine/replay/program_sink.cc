@@ -23,7 +23,7 @@ Result<void> ProgramSink::start() {
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));
   }
   TRY(open_result_encoder(options_.result_schemas, options.json, engine_.reporter, options.group));
-  job.rules = runner_options_for_topics(options, engine_.reporter);
+  job.rules = runner_options_for_topics(options, engine_);
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // A result cannot choose among the targets.
   if (copied_ids_ != nullptr)

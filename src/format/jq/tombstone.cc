@@ -78,9 +78,16 @@ bool has_call_of(const Node& function, const Node& node) {
          });
 }
 
+bool reads_key(const Node& node) {
+  return (node.builtin != nullptr && node.name == "$key") ||
+         std::ranges::any_of(node.operands, [](const Node* part) { return reads_key(*part); });
+}
+
 class TombstoneFollower {
  public:
-  explicit TombstoneFollower(Run& run) : run_(run) {}
+  /// With `falls_back_to_key`, `A // B` is B if A needs the value and B is made from $key.
+  explicit TombstoneFollower(Run& run, bool falls_back_to_key = false)
+      : run_(run), falls_back_to_key_(falls_back_to_key) {}
 
   Partials follow(const Node& node, const Partial& in, const Scope* scope) {
     if (run_.error) return {};
@@ -162,8 +169,11 @@ class TombstoneFollower {
         return logic(node, in, scope);
       case Op::kIf:
         return branches(node, in, scope);
-      case Op::kTry:
       case Op::kOtherwise:
+        if (falls_back_to_key_ && reads_key(*parts[1]) && !truth(*parts[0], in, scope))
+          if (Partial key = only_result(*parts[1], in, scope); key.is_known()) return {key};
+        [[fallthrough]];
+      case Op::kTry:
         return with_fallback(node, in, scope);
       case Op::kObject:
         return object(node, in, scope);
@@ -207,9 +217,9 @@ class TombstoneFollower {
     return {known_partial(value, in.conditions)};
   }
 
-  /// For an operator on the fields of an object that the program has built.
+  /// For an operator on the fields of an object that the program has built, or on such a fallback.
   std::optional<Partials> of_known_operands(Node node, const Partial& in, const Scope* scope) {
-    if (!in.members) return std::nullopt;
+    if (!in.members && !falls_back_to_key_) return std::nullopt;
     std::deque<Node> literals;
     for (Node*& operand : node.operands) {
       const Value value = only_result(*operand, in, scope).value;
@@ -223,10 +233,14 @@ class TombstoneFollower {
   Partials logic(const Node& node, const Partial& in, const Scope* scope) {
     const bool decisive = node.op == Op::kOr;
     const Partial maybe{in.value, in.members, in.conditions + 1};
-    for (const Node* const side : node.operands)
-      if (truth(*side, maybe, scope) == decisive)
-        return {known_partial(Value::boolean(decisive), in.conditions)};
-    return unknown(in);
+    bool knows_both = true;
+    for (const Node* const side : node.operands) {
+      const auto holds = truth(*side, maybe, scope);
+      if (holds == decisive) return {known_partial(Value::boolean(decisive), in.conditions)};
+      knows_both = knows_both && holds.has_value();
+    }
+    return knows_both ? Partials{known_partial(Value::boolean(!decisive), in.conditions)}
+                      : unknown(in);
   }
 
   Partials selected(const Node& condition, Partial in, const Scope* scope) {
@@ -274,9 +288,14 @@ class TombstoneFollower {
   /// If two branches give one target different keys, deleting both could delete another record.
   void forget_differences(Partial& a, Partial& b) {
     if (!a.members || !b.members) return;
+    const auto& key = run_.input->record->key;
+    const Value inherited_key = key ? Value::string(*key) : Value();
+    const auto member_of = [&](Partial& p, std::string_view name) -> const Value* {
+      return p.member(name) == nullptr && name == "key" ? &inherited_key : p.member(name);
+    };
     const auto differ = [&](std::string_view name) {
-      const Value* const x = a.member(name);
-      const Value* const y = b.member(name);
+      const Value* const x = member_of(a, name);
+      const Value* const y = member_of(b, name);
       if (x == nullptr || y == nullptr) return x != y;
       return x->is(Kind::kUnparsed) || y->is(Kind::kUnparsed) || std::is_neq(compare(run_, *x, *y));
     };
@@ -388,15 +407,14 @@ class TombstoneFollower {
   }
 
   Run& run_;
+  const bool falls_back_to_key_;
   int depth_ = 0;
   std::set<const Node*> chosen_;  ///< the bindings whose value has Partial::is_chosen
 };
 
-}  // namespace
-
-std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) {
+std::vector<TombstoneResult> tombstone_results(const Partials& results) {
   std::vector<TombstoneResult> out;
-  for (const Partial& result : TombstoneFollower(run).follow(*program.root, {}, nullptr)) {
+  for (const Partial& result : results) {
     TombstoneResult& one = out.emplace_back();
     if (!result.members) {
       one.has_unknown_topic = one.has_unknown_key = true;
@@ -420,6 +438,20 @@ std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) 
     });
   }
   return out;
+}
+
+}  // namespace
+
+std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) {
+  auto out = tombstone_results(TombstoneFollower(run).follow(*program.root, {}, nullptr));
+  // The fallback must not decide a condition or a topic, unless the key needs it anyway.
+  if (std::ranges::none_of(out, &TombstoneResult::has_unknown_key)) return out;
+  return tombstone_results(TombstoneFollower(run, true).follow(*program.root, {}, nullptr));
+}
+
+bool may_be_true(Run& run, const Program& program) {
+  return std::ranges::any_of(TombstoneFollower(run).follow(*program.root, {}, nullptr),
+                             [](const Partial& p) { return !p.is_known() || p.value.truthy(); });
 }
 
 }  // namespace spool::jq

@@ -1,6 +1,6 @@
 #pragma once
-/// What a program of -J --jq does with a tombstone. The program cannot run without a value, so this
-/// follows it with the value unknown, and evaluates each part that does not use the value.
+/// What --where, or a program of -J --jq, does with a tombstone. Neither can run without a value,
+/// so this follows it with the value unknown, and evaluates each part that does not use the value.
 /// `$value == null` is true, and does not count as a use.
 
 #include <optional>
@@ -23,7 +23,11 @@ struct TombstoneResult {
   bool has_unknown_partition = false;
 };
 
-/// Raises an error if the program fails for every value. `run` must have no value to parse.
+// These raise an error if the program fails for every value. `run` must have no value to parse.
+
+/// A key such as `.id // $key` counts as known: the program says what to use without the field.
 [[nodiscard]] std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program);
+/// Returns whether some value may make a result of the filter true.
+[[nodiscard]] bool may_be_true(Run& run, const Program& program);
 
 }  // namespace spool::jq

@@ -9,7 +9,7 @@ spool consume in -F '%k %h %d %v\n' >whole
 
 # The first four jobs wait for each other, and a key is never run twice at once.
 mkdir began
-run spool consume in -g parallel -j 8 --keep-metadata --to results --exec '
+run spool consume in -g parallel -j 8 --to results --exec '
 	mkdir "$SPOOL_KEY" || exit 1
 	touch "began/$SPOOL_KEY"
 	until [ "$(ls began | wc -l)" = 4 ]; do sleep 0.01; done

@@ -122,7 +122,7 @@ class Pipeline:
 def main():
     rng = random.Random(int(os.environ.get("SPOOL_SEED", "1")))
     for served in False, True:
-        for options, records in (["--stream"], 5000), (["-j", "8", "--keep-metadata"], 60):
+        for options, records in (["--stream"], 5000), (["-j", "8"], 60):
             with tempfile.TemporaryDirectory(prefix="spool-kills.") as root:
                 pipeline = Pipeline(Path(root), served, options)
                 try:

@@ -34,12 +34,12 @@ for round in 1 2; do
 	echo "k:$round" | spool produce keyed -K:
 	run spool consume keyed -g total --to totals --pipe 'sort | wc -l; true'
 	if [ "$round" = 1 ]; then expect_err_has 'has keys' pipefail; else expect_ok; fi
-	run spool consume keyed -g each --to results --exec cat
+	run spool consume keyed -g each --to results --batch 2 --exec cat
 	if [ "$round" = 1 ]; then expect_err_has 'has keys'; else expect_ok; fi
 	seq -f %01000g 6000 | spool produce large
 	run spool consume large -g short --batch 10000 -j 2 --pipe 'wc -l'
 	if [ "$round" = 1 ]; then expect_err_has 'to bound its memory'; else expect_ok; fi
-	run spool consume keyed -g quiet --to results --exec cat -q
+	run spool consume keyed -g quiet --to results --batch 2 --exec cat -q
 	expect_ok
 done
 

@@ -28,11 +28,9 @@ expect_eq "$(seq 100 | grep 7)" "$(spool consume sevens)"
 printf 'a:1\nb:\n' | spool produce keyed -K: -Z
 run spool consume keyed -g batch --to lost --batch 9 --exec cat
 says_once 'records of -J'
-run spool replay keyed --speed max --to-topic lost --exec cat
-says_once --keep-metadata
 run spool consume keyed -g json --to kept --batch 9 -J --exec cat
 expect_ok
-run spool replay keyed -c 1 --speed max --to-topic kept --keep-metadata --exec cat
+run spool replay keyed -c 1 --speed max --to-topic kept --exec cat
 expect_ok
 expect_eq 'a 1,b -1,a 1,' "$(spool consume kept -F '%k %V,')"
 
@@ -50,7 +48,8 @@ done
 
 # A topic that a result names in vain.
 run spool replay keyed --speed max --to-topic one -J --stream --exec "jq -c '.topic = \"two\"'"
-says_once "names the topic 'two'"
+expect_status 5
+expect_err_has "names the topic 'two'"
 spool consume keyed -g two --to two --to one -J --stream --exec "jq -c '.topic = \"two\"'"
 expect_eq 2 "$(records two)"
 spool consume keyed -J >dump

@@ -77,9 +77,9 @@ def test_binary_parts_and_schemas(root):
 
 def test_targets(root):
     for run in Shell(root), Shell(root, True):
-        run("produce in -K: -Z -H h=1", text='1:"a"\n2:"b"\n3:\n4:null\n5:"other"\n')
+        run("produce in -K: -Z -H h=1", text='1:"a"\n2:"b"\n3:\n4:null\n5:"in"\n')
         run("consume in -g g -J --to a --to b --to rest --jq '{topic: ., value: 1}'")
-        assert "names the topic 'other'" in run.said, run.said
+        equal(run.said, "")
         equal([run(f"consume {target} -F %k") for target in ("a", "b", "rest")], [["13"], ["23"], ["345"]])
         equal(run(f"consume a b rest --key 3 {SHOWN}"), run(f"consume in --key 3 {SHOWN}") * 3)
 

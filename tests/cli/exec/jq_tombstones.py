@@ -78,13 +78,16 @@ def test_targets_have_the_last_values_of_a_model(root):
 
 def test_a_key_from_the_value_is_not_guessed(root):
     run = Shell(root)
-    run("produce in -K: -Z", text='k:{"id":"new","same":"k"}\nk:\nk:\n')
-    for n, (program, warns) in enumerate([("{key: .id, value: .}", 1), ("{key: .same, value: .}", 0),
-                                          ('if .id then {key: "x", value: .} else {key: "y", value: .} end', 1),
-                                          ("{key: .id, value: .} | with_entries(.)", 1)]):
-        run(f"consume in -g g{n} -J --to out{n} --jq '{program}'")
-        equal((program, run.said.count("warning: in-0 offset 1: a tombstone keeps its old key")), (program, warns))
-        equal(run(f"consume out{n} -o 1 -F '%k %V\\n'"), ["k -1"] * 2)
+    run("produce in -K: -Z", text="k:\n")
+    for n, (program, key) in enumerate([
+            ("{key: .id, value: .}", None), ('{key: (.id // "none"), value: .}', None),
+            ('if .id then {key: "x", value: .} else {key: "y", value: .} end', None),
+            ("{key: .id, value: .} | with_entries(.)", None), ("{key: (.id // $key), value: .}", "k"),
+            ('{key: ("p" + (.a // .b // $key | tostring)), value: .}', "pk"),
+            ('select((.t // $key) == "x") | {value: .}', "k"),
+            ("if .id then {key: $key, value: 1} else {value: 2} end", "k")]):
+        run(f"consume in -g g{n} -J --to out{n} --jq '{program}'", 0 if key else 5)
+        equal((program, run(f"consume out{n} -F '%k %V\\n'")), (program, [f"{key} -1"] if key else []))
 
 
 def test_a_null_test_chooses_a_value(root):
@@ -127,20 +130,63 @@ def test_a_recursive_function_is_not_followed(root):
     equal(run("consume out -K: --null-marker NULL"), ["k2:1", "k2:NULL"])
 
 
-def test_strict_refuses_a_key_or_partition_from_the_value(root):
+def test_a_key_or_partition_from_the_value_makes_a_bad_record(root):
     run = Shell(root)
     run("produce in -K: -Z", text='k:\nk:{"id":"new","same":"k","p":0}\nk:\n')
-    for n, (fields, letters) in enumerate([("key: .id", 1), ("key: .same", 0), ("partition: .p", 2)]):
-        run(f"topics create letters{n}")
-        job = f"consume in -J --to out{n} --strict --jq"
-        run(f"{job} '{{{fields}, value: .}}' -g letters{n} --dead-letter letters{n}")
-        equal((fields, len(run(f"consume letters{n} -J")), len(run(f"consume out{n} -J"))),
-              (fields, letters, 3 - letters))
-        run(f"{job} '{{{fields}, value: .}}' -g stops{n}", 5 if letters else 0)
-        run(f"{job} 'select($value != null) | {{{fields}, value: .}}' -g hint{n}")
-    run("consume in -g lenient -J --to lenient --jq '{partition: .p, value: .}'")
-    equal(run.said.count("a tombstone has no value to take its partition from"), 1)
-    equal(len(run("consume lenient -J")), 3)
+    for n, fields in enumerate(["key: .id", "key: .same", "partition: .p"]):
+        job = f"consume in -J --to out{n} --jq '{{{fields}, value: .}}'"
+        run(f"{job} -g letters{n} --dead-letter letters{n}")
+        equal((fields, len(run(f"consume letters{n} -J")), len(run(f"consume out{n} -J"))), (fields, 2, 1))
+        run(f"{job} -g stops{n}", 5)
+        assert "--where '$value != null'" in run.said, run.said
+        run(f"{job} -g hint{n} --where '$value != null'")
+        run(f"{job} -g where{n} --where '.p == 0'", 0 if "key" in fields else 5)
+
+
+def test_where_drops_a_tombstone_only_if_no_value_could_match(root):
+    run = Shell(root)
+    run("produce in -K: -Z", text="k:\n")
+    for n, (test, passes) in enumerate([
+            ("true", 1), (".n > 1", 1), (".n | not", 1), ('$value | test("x")', 1), ("select(.tags[] == 1)", 1),
+            ('.n > 1 and $key == "k"', 1), ('.n > 1 or $key == "x"', 1), ("any(.[]; . == 1)", 1), ("$value == null", 1),
+            ("$value != null", 0), (".n > 1 and $value != null", 0), ('.n > 1 and $key == "x"', 0),
+            ('(.n > 1 and $key == "x") or $topic == "x"', 0), ('(.n > 1 or $key == "k") | not', 0)]):
+        run(f"consume in -g g{n} --to out{n} --strict --where '{test}'")
+        equal((test, run.said, len(run(f"consume out{n}"))), (test, "", passes))
+    equal(run("consume in --where '.n > 1'"), [])
+
+
+def test_deletions_pass_where_and_bypass_the_command(root):
+    """Invariant: the target has the matching rows of the source, and the command sees only matching values."""
+    rand = random.Random(SEED)
+    copy = "while read -r row; do case $row in *n*) echo \"$row\";; *) exit 1;; esac; done"
+    for run in Shell(root), Shell(root, True):
+        run("topics create rows -p 3 -c cleanup.policy=compact")
+        updates = [(rand.randrange(12), rand.random() < 0.5) for _ in range(60)]
+        run("produce rows -K: -Z", text="".join(
+            f"{key}:{'' if deletes else json.dumps({'n': n, 'kind': key % 2})}\n"
+            for n, (key, deletes) in enumerate(updates)))
+        want = {key: n for key, n in table(run, "rows").items() if int(key) % 2 == 1}
+        for n, program in enumerate(["", "--jq '{n}'", f"--exec '{copy}'", f"-j 3 --exec '{copy}'",
+                                     f"--stream --exec '{copy}'", f"--stream -j 2 --exec '{copy}'",
+                                     f"--stream --tagged -j 2 --exec '{copy}'"]):
+            for target, job in (f"a{n}", f"consume rows -g g{n} --to"), (f"b{n}", "replay rows --speed max --to-topic"):
+                run(f"{job} {target} --where '.kind == 1' {program}")
+                equal((SEED, job, program, run.said, table(run, target)), (SEED, job, program, "", want))
+        for n, program in enumerate(["-K: --exec cat", "-J --exec cat", "--pipe cat", "--key-from .n"]):
+            run(f"consume rows -g dropping{n} --to c{n} --where '.kind == 1' {program}")
+            assert "-1" not in run(f"consume c{n} -F '%V\\n'"), program
+
+
+def test_a_refused_tombstone_that_bypasses_the_command(root):
+    run = Shell(root)
+    run("produce in -J", text='{"key":"a","value":"1"}\n{"value":null}\n{"key":"a","value":null}\n')
+    for n, mode in enumerate(["", "--stream"]):
+        run(f"topics create out{n} -c cleanup.policy=compact")
+        job = f"consume in -g g{n} --to out{n} --where '. > 0' {mode} --exec cat"
+        run(job, 5)
+        run(f"{job} --dead-letter dead{n}")
+        equal((run(f"consume out{n} -F '%k %V\\n'"), len(run(f"consume dead{n}"))), (["a 1", "a -1"], 1))
 
 
 def test_a_filtered_table_has_only_the_matching_rows(root):
@@ -173,22 +219,34 @@ def test_a_command_keeps_a_tombstone(root):
             ("in --exec cat", "3 -1", 0), ("in -K: --exec cat", "3 -1", 0), ("in --exec 'grep . || true'", "3 -1", 0),
             ("in --exec 'echo new'", "3 3", 0), ("in other --exec cat", "3 -1 3 -1", 0),
             ("in other --exec 'grep . || true'", "3 3", 1), ("in -J --exec 'grep one || true'", "3", 0)]):
-        run(f"consume {options} -g g{n} --to out{n} --keep-metadata")
+        run(f"consume {options} -g g{n} --to out{n}")
         equal((options, run.said.count("warning")), (options, warnings))
         equal((options, sorted(run(f"consume out{n} -F '%V\\n'"))), (options, sorted(sizes.split())))
 
 
 def test_a_result_for_an_unlisted_topic(root):
     for run in Shell(root), Shell(root, True):
-        job = "consume in -J --to a --to b --jq '{topic: ., value: 1}'"
-        for names, warnings in ('"a"\n"in"\n', 0), ('"x"\n"y"\n', 1), ('"x"\n', 0):
-            run("produce in", text=names)
-            run(f"{job} -g lenient")
-            equal(run.said.count("warning: a result names the topic"), warnings)
-        equal(len(run("consume b")), 4)
-        run(f"{job} -g strict --strict", 5)
-        run(f"{job} -g strict --strict --dead-letter letters")
-        equal((len(run("consume b")), run("consume letters")), (5, ['"x"', '"y"', '"x"']))
+        run("produce in", text='"a"\n"in"\n"other"\n"x"\n')
+        run("topics create other")
+        for n, program in enumerate(["--jq '{topic: ., value: 1}'", "--exec 'jq -c \".topic = (.value | fromjson)\"'"]):
+            job = f"consume in other -g g{n} -J --to a --to b {program}"
+            run(job, 5)
+            assert "names the topic 'other'" in run.said, run.said
+            run(f"{job} --dead-letter letters{n}")
+            equal((len(run("consume a")), len(run("consume b")), run(f"consume letters{n}")),
+                  (n + 1, n + 1, ['"other"', '"x"']))
+
+
+def test_nothing_is_ignored(root):
+    run = Shell(root)
+    run("produce in", text="1\n")
+    for command in "consume in -g g --to a", "replay in --to-topic a", "produce a":
+        for option in "--jq", "--exec", "--pipe":
+            run(f"{command} {option} 1 {option} 2", 2)
+            assert "more than once" in run.said, run.said
+    for program in "", "--jq .", "--exec cat", "-J --jq 'select(. > 0) | {value: .}, {key: 1, value: .}'":
+        run(f"consume in -g g --to a --to b {program}", 2)
+    equal(run("topics list"), ["in"])
 
 
 main(globals())

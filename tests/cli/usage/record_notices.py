@@ -55,19 +55,6 @@ def new_keys_keep_the_partitions_of_a_dump():
         assert sorted(values(topic, r"-F '%p %v\n'")) == sorted(values("in", r"-F '%p %v\n'"))
 
 
-def target_of_a_program_is_compacted():
-    run("spool produce in -K: --partitions 2 --config-topic cleanup.policy=compact", USERS)
-    run("spool produce plain -K:", USERS)
-    program = "--exec cat --keep-metadata"
-    for line in (REPLAY, f"{REPLAY} --jq .", f"{REPLAY} {program} --key-from .user", f"{CONSUME} {program}",
-                 f"replay plain --speed max --to-topic OUT {program}"):
-        notices(0, "compacted", line)
-    notices(0, "compacted", f"{REPLAY} {program}", "-c cleanup.policy=compact")
-    for options in (program, "--pipe cat -K:"):
-        topic = notices(1, "compacted", f"{REPLAY} {options}")
-        assert "cleanup.policy=compact" in run(f"spool topics describe {topic} -J").out
-
-
 def new_key_loses_its_schema():
     Path("key.avsc").write_text('"int"')
     run("spool produce in -K: --key-schema key.avsc --partitions 2", USERS.replace("k", ""))
@@ -120,6 +107,6 @@ def many_dead_letters_print_few_lines():
 
 
 if __name__ == "__main__":
-    main(partitioner_ignores_keys, new_keys_keep_the_partitions_of_a_dump, target_of_a_program_is_compacted,
+    main(partitioner_ignores_keys, new_keys_keep_the_partitions_of_a_dump,
          new_key_loses_its_schema, limit_counts_dropped_inputs, tombstones_pass_a_selection,
          many_dead_letters_print_few_lines)

@@ -68,6 +68,7 @@ DECODED = [Record("a", "25"), Record("b", "26")]
 COMPACT, SMALL = "-c cleanup.policy=compact", "-c max.message.bytes=1000"
 WHERE, DECODE, LETTERS = "--where '.n > 0'", "--value-schema int.avsc --where '. > 0'", "--dead-letter {target}.dlq"
 READERS, PLAIN, JQ = "consume|replay", r"^\w+ ", r"\+jq"
+SKIP = ("--on-bad skip", "")
 INHERITED = "max.message.bytes=1000,retention.ms=-1"
 
 
@@ -84,30 +85,30 @@ def policies(name, records, options, stored=(A, B), skip=("--on-bad skip", "prod
 
 TIMED_KEY = TOMBSTONE._replace(key=str(EVENT))
 SITUATIONS = [
-    *policies("where, not JSON", [A, TEXT, B], WHERE),
-    *policies("where, error", [A, NUMBER, B], WHERE),
+    *policies("where, not JSON", [A, TEXT, B], WHERE, skip=SKIP),
+    *policies("where, error", [A, NUMBER, B], WHERE, skip=SKIP),
     *policies("undecodable", AVRO, DECODE, AVRO[::2], ("--skip-undecodable", READERS), only=READERS),
-    *policies("no key field", [A, NO_FIELDS, B], "--key-from .user", rekeyed(A, B)),
-    *policies("no time field", [A, NO_FIELDS, B], "--timestamp-from .at", retimed(A, B)),
-    *policies("tombstone, new key", [A, TOMBSTONE, B], "--key-from .user", rekeyed(A, B)),
+    *policies("no key field", [A, NO_FIELDS, B], "--key-from .user", rekeyed(A, B), SKIP),
+    *policies("no time field", [A, NO_FIELDS, B], "--timestamp-from .at", retimed(A, B), SKIP),
+    *policies("tombstone, new key", [A, TOMBSTONE, B], "--key-from .user", rekeyed(A, B), SKIP),
     *policies("keyless", [A, KEYLESS, B], "", target=COMPACT),
     *policies("too large", [A, LARGE, B], "-z none", target=SMALL),
     Situation("undecodable: skip letters", AVRO, f"{DECODE} --skip-undecodable {LETTERS}", ends(AVRO[::2]),
               only=READERS),
     Situation("undecodable: strict skip", AVRO, f"{DECODE} --skip-undecodable --strict", ends(AVRO[:1], status=5),
               only=READERS),
-    Situation("max failures, where", [A, TEXT, TEXT, B], f"{WHERE} {LETTERS} --max-failures 2 --exec cat "
-              "--keep-metadata", ends([A, B], [TEXT, TEXT]), only=PLAIN),
+    Situation("max failures, where", [A, TEXT, TEXT, B], f"{WHERE} {LETTERS} --max-failures 2 --exec cat",
+              ends([A, B], [TEXT, TEXT]), only=PLAIN),
     Situation("max failures, jq", [A, TEXT, TEXT, B], f"{LETTERS} --max-failures 2", ends([A], status=1), only=JQ),
     Situation("many letters", [A, *[NO_FIELDS] * 20, B], f"--key-from .user {LETTERS}",
               ends(rekeyed(A, B), [NO_FIELDS] * 20)),
 
     Situation("tombstone", [A, TOMBSTONE, B], "", ends([A, TOMBSTONE, B])),
-    Situation("tombstone, where", [A, TOMBSTONE, B], f"{WHERE} --strict", ends([A, B])),
+    Situation("tombstone, where", [A, TOMBSTONE, B], f"{WHERE} --strict", ends([A, TOMBSTONE, B])),
     Situation("tombstone, where on key", [A, TOMBSTONE, B], """--where '$key == "x"'""", ends([TOMBSTONE])),
     Situation("tombstone, new time", [A, TOMBSTONE, B], "--timestamp-from .at", ends(retimed(A, TOMBSTONE, B))),
     Situation("tombstone, time in key", [TIMED_KEY], "--timestamp-from '$key'", ends([TIMED_KEY])),
-    Situation("blank, where", [A, Record("x", ""), B], f"{WHERE} --strict", ends([A], status=5)),
+    Situation("blank, where", [A, Record("x", ""), B], f"{WHERE} --strict", ends([A, B])),
     Situation("time format", [A, B], "--timestamp-from .day --timestamp-format '%d.%m.%Y %H:%M %z'",
               ends(retimed(A, B))),
     Situation("key schema", [event("2", "ana")], "--key-schema int.avsc --key-from .user",
@@ -122,8 +123,8 @@ SITUATIONS = [
     Situation("dry run, keyless", [A, KEYLESS, B], "--dry-run", ends([], status=5, printed=1), target=COMPACT),
     Situation("dry run, too large", [A, LARGE, B], "--dry-run -z none", ends([], status=5, printed=1), target=SMALL),
     Situation("whole records", SPREAD, "-J --jq '{value: .}'", ends(SPREAD, says=""), "-p 4", "-p 4", f"({READERS}) "),
-    Situation("whole records, new key", [*SPREAD, TOMBSTONE], "-J --jq '{key: .user, value: .}'",
-              ends([*murmur2(rekeyed(*SPREAD)), TOMBSTONE], says="keeps its old key"), "-p 4", "-p 4", f"({READERS}) "),
+    Situation("whole records, new key", [*SPREAD, TOMBSTONE], "-J --jq '{key: .user, value: .}' " + LETTERS,
+              ends(murmur2(rekeyed(*SPREAD)), [TOMBSTONE]), "-p 4", "-p 4", f"({READERS}) "),
 
     Situation("same partitions", SPREAD, "", ends(SPREAD), "-p 4", "-p 4"),
     Situation("more partitions", SPREAD, "", ends(murmur2(SPREAD)), "-p 3", "-p 4"),
@@ -142,12 +143,12 @@ SITUATIONS = [
 
 # The page, a phrase from it, and the differences that it explains.
 DOCUMENTED = [
-    ("spool-json.7", "skip such a record with a warning",
-     Difference("where, .*: default", READERS, ends([A, B]))),
+    ("spool-json.7", "Any other run of consume or replay skips the record with a warning",
+     Difference("where, .*: default", "replay", ends([A, B]))),
     ("spool-json.7", "In consume and replay, `--strict` overrides this for `--where`",
      Difference("where, .*: strict letters", READERS, ends([A], status=5))),
-    ("spool-produce.1", "filters out empty and whitespace-only values without an error",
-     Difference("blank, where", "produce", ends([A, B]))),
+    ("spool-json.7", "With a target topic, consume and replay forward a tombstone",
+     Difference("tombstone, where", "produce", ends([A, B]))),
     ("spool-json.7", "Only produce without `--jq` can take its time from the key or a header",
      Difference("tombstone, time in key", "produce ", ends([TIMED_KEY._replace(timestamp=EVENT)]))),
     ("spool-schemas.7", "The results of `--jq` or another program are stored as they are",
@@ -159,8 +160,7 @@ DOCUMENTED = [
      Difference("more partitions.*", "produce", {"stored": SPREAD}),
      Difference("new key.*", "produce ", {"stored": rekeyed(*SPREAD), "says": "partition"})),
     ("spool-replay.1", "with the source's partition count and configs",
-     Difference("created for a (copy|program)", "replay ", {"configs": f"cleanup.policy=compact,{INHERITED}"}),
-     Difference("created for a program", "replay ", {"says": "compacted"})),
+     Difference("created for a copy", "replay ", {"configs": f"cleanup.policy=compact,{INHERITED}"})),
     ("spool-produce.1", "has the record's input text as its value, unless the record has reached `--jq`",
      Difference(".*letters", "produce ", {"letters_are_lines": True}),
      Difference("where, .*letters", r"produce\+jq", {"letters_are_lines": True})),

@@ -97,6 +97,8 @@ Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_vi
 }
 
 Result<void> StreamAnswers::add(const StreamRun::Sent& sent, std::string_view answer) {
+  if (sent.bypasses)
+    return results_.records.add_tombstone(origin_of(sent), ResultBuilder::Pass::kAdd);
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);

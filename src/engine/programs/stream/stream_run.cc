@@ -55,6 +55,17 @@ void StreamRun::add(const InputLines& lines) {
   on_sent(sent_.emplace_back(lines), 0);
 }
 
+void StreamRun::add_bypassing(const InputRecord& record) {
+  Sent& sent = sent_.emplace_back(record, false);
+  sent.bypasses = true;
+  sent.input_bytes = 0;
+  sent.sent_ms = now_ms_;
+  unanswered_bytes_ += sent.record.bytes();
+  if (!options_.tagged) return;
+  early_.emplace(emitted_ + static_cast<std::int64_t>(unanswered()), "");
+  ++answers_;
+}
+
 void StreamRun::on_sent(Sent& sent, std::uint32_t chosen) {
   Worker& worker = workers_[sent.worker = chosen];
   worker.sent += sent.count;
@@ -207,6 +218,11 @@ Result<void> StreamRun::parse_all_tagged(const OnAnswer& on_answer) {
 Result<void> StreamRun::parse_answers(const OnAnswer& on_answer) {
   if (options_.tagged) TRY(parse_all_tagged(on_answer));
   while (!options_.tagged && unanswered() > 0) {
+    if (oldest().bypasses) {
+      TRY(emit({}, on_answer));
+      ++answers_;
+      continue;
+    }
     Worker& worker = workers_[oldest().worker];
     if (oldest().count > 1 && worker.searched == 0) {
       TRY_ASSIGN(const LineSpan lines,
@@ -284,7 +300,8 @@ void StreamRun::stop(bool timed_out) {
 }
 
 void StreamRun::prepare_wait(WaitSet& wait, bool reads) const {
-  if (holds_answers_ && reads) wait.at_most(0);
+  const bool has_answer = holds_answers_ || (unanswered() > 0 && oldest().bypasses);
+  if (has_answer && reads) wait.at_most(0);
   for (const Worker& worker : workers_) {
     if (!worker.command && !worker.input.empty() && !failure_) wait.at_most(0);
     if (!worker.command || worker.ended) continue;

@@ -45,6 +45,7 @@ class StreamRun {
     int assignment_id = 0;
     std::optional<PartitionId> partition;
     std::uint32_t worker = 0;  ///< This is the index of the command that got it.
+    bool bypasses = false;     ///< No command got it, and it has an empty answer.
     std::int64_t sent_ms = 0;  ///< This is the approximate time when it was added.
   };
   struct Options {
@@ -69,6 +70,12 @@ class StreamRun {
   void add(const InputRecord& record);
   /// Queues a block. That requires one command, and neither tags nor kept values.
   void add(const InputLines& lines);
+  /// Queues a record that no command gets, so that it keeps its place among the answers.
+  void add_bypassing(const InputRecord& record);
+  /// Returns whether any command has been started.
+  [[nodiscard]] bool has_started() const {
+    return std::ranges::any_of(workers_, [](const Worker& w) { return w.command != nullptr; });
+  }
   /// Makes pump() start the commands although they have no records, to see whether they print
   /// anything at startup.
   void start_idle() { idle_ = true; }

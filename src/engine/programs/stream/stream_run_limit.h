@@ -40,12 +40,12 @@ class StreamRunLimit {
   [[nodiscard]] bool searching() const { return suspects_ > 0; }
 
   /// Handles a run that answered all its `sent` records and ended. That verifies the command,
-  /// unless `sent` is 0. During a search, the next trial gets:
+  /// unless `sent` is 0 or no record has `reached_command`. During a search, the next trial gets:
   /// - one record, if this trial repeated the records that were answered before the failure,
   ///   because the record after them is the likely cause;
   /// - otherwise half of the records that may still contain the failing one.
-  void on_success(std::int64_t sent) {
-    verified_ = verified_ || sent > 0;
+  void on_success(std::int64_t sent, bool reached_command = true) {
+    verified_ = verified_ || (sent > 0 && reached_command);
     suspects_ = sent == 0 ? 0 : std::max<std::int64_t>(suspects_ - sent, 0);
     trial_.reset();
     if (suspects_ > 0) trial_ = is_prefix_ ? 1 : (suspects_ + 1) / 2;

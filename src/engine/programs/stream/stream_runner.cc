@@ -124,7 +124,8 @@ bool StreamRunner::accept(const InputRecord& record) {
   }
   if (options_.dead_letter)
     if (const auto refusal = results_.refusal(record)) return reject_as(*refusal);
-  if (const auto fits = answers_.check(record); !fits) {
+  const bool bypasses = context_.rules.bypasses_command(record);
+  if (const auto fits = bypasses ? Result<void>() : answers_.check(record); !fits) {
     if (options_.bad_records.dead_letters(RecordFault::kCommand) && is_bad_record(fits.error()))
       return reject_as({"--stream: " + fits.error().message()});
     refusal_ = fail(
@@ -139,7 +140,7 @@ bool StreamRunner::accept(const InputRecord& record) {
   if (context_.rules.key_delimiter) results_.records.warn_if_split(record, false);
   if (sent_ == 0) first_.emplace(FirstSent{record.id, {record.stored, false}, steady_ms()});
   prepare_send(record.id, record.at, offset, 1);
-  run_->add(record);
+  bypasses ? run_->add_bypassing(record) : run_->add(record);
   return true;
 }
 
@@ -163,7 +164,8 @@ Result<LineSpan> StreamRunner::accept_answer_lines(const StreamRun::Sent& sent,
 
 Result<void> StreamRunner::accept_answer(const StreamRun::Sent& sent, std::string_view answer) {
   WindowPart& part = part_of(sent.assignment_id);
-  if (log_.logs()) log_.add(variables(&part.at, &sent.record), 1, 0, sent.sent_ms);
+  if (log_.logs() && !sent.bypasses)
+    log_.add(variables(&part.at, &sent.record), 1, 0, sent.sent_ms);
   auto added = answers_.add(sent, answer);
   if (added) {
     part.next = sent.record.offset + 1;
@@ -360,7 +362,7 @@ Result<void> StreamRunner::on_end() {
     begin_probe();  // A startup line could have made up for an unanswered record.
   } else if (answered_ == sent_) {
     has_ended_once_ = run_limit_.verified() || run_->failure();
-    run_limit_.on_success(sent_ + sent_before_);
+    run_limit_.on_success(sent_ + sent_before_, run_->has_started());
     drop_run();
     done = commit();
   } else {
