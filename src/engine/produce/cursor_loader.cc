@@ -6,6 +6,7 @@ namespace spool {
 
 /// Returns whether the record is to be stored. A new one on which the cursor's query fails is bad.
 Result<bool> CursorLoader::is_new(const ParsedRecord& parsed) {
+  met_entry_ = true;
   std::optional<Error> bad;
   const auto is_unseen = command_.current().admit(parsed.value.value_or(""), bad);
   if (!is_unseen) return fail(is_unseen.error().at(framer_.place()));
@@ -25,28 +26,59 @@ Result<bool> CursorLoader::is_new_text(std::string_view text) {
   return command_.current().admit_unparsed(bad_records_.dead_letter_value(text));
 }
 
+Result<bool> CursorLoader::parse_records(std::string_view text, bool eof, ParseProgress& progress) {
+  if (!page_ || page_->released() == INT64_MAX)
+    return RecordLoader::parse_records(text, eof, progress);
+  // An entry that is too large takes several steps, and its end may not have been read yet.
+  while (entries_ < page_->released() || !framer_.at_record()) {
+    const std::size_t before = progress.used;
+    TRY_ASSIGN(const bool goes_on, parse_next(text.substr(before), eof, progress));
+    bad_records_.end_record();
+    const bool is_entry = std::exchange(met_entry_, false);
+    if (is_entry) ++entries_;
+    if (!goes_on || (!is_entry && progress.used == before)) return goes_on;
+  }
+  return true;
+}
+
+void CursorLoader::begin_output() {
+  begin_input({}, {});
+  decoder_.begin_output();
+  target_.numbers->select(0);
+  if (!options_.cursor->paged) return;
+  FramingOptions framing = options_.framing;
+  framing.csv = framer_.csv();
+  page_.emplace(std::move(framing), command_.current());
+  entries_ = 0;
+  met_entry_ = false;
+}
+
 Result<void> CursorLoader::parse_output(Buffer& text, std::size_t old, bool eof) {
   decoder_.convert(text, old, eof);
   text.make_room(JsonRecordParser::kPadding);
+  if (page_) page_->read_ahead(text.text(), eof);
   std::size_t used = 0;
   for (ParseProgress progress{.position = {}, .has_more = true};
        std::exchange(progress, {}).has_more; used += progress.used) {
     TRY_ASSIGN(const bool goes_on, parse_text(text.text().substr(used), eof, progress));
     if (!goes_on) return fail(Errc::kCancelled, "cancelled");
   }
+  if (page_ && page_->is_cut()) {
+    command_.current().on_cut(page_->run());
+    used = text.size();
+  }
+  if (page_) page_->on_parsed(used);
   text.consume_front(used);
   waiter_.downstream().poll();
   return {};
 }
 
 Result<void> CursorLoader::run() {
-  bad_records_.on_bad = [this] { command_.current().on_bad_record(); };
-  target_.numbers->add(0);
-  const auto begin_output = [this] {
-    begin_input({}, {});
-    decoder_.begin_output();
-    target_.numbers->select(0);
+  bad_records_.on_bad = [this] {
+    met_entry_ = true;
+    command_.current().on_bad_record();
   };
+  target_.numbers->add(0);
   const auto goes_on = [this] {
     on_working();
     // Bad records are known by their lines, which each run counts anew.
@@ -55,9 +87,9 @@ Result<void> CursorLoader::run() {
     target_.producer().follow_partitions();
     return !stops_for_partitions();
   };
-  const auto loaded =
-      command_.load({target_.producer(), waiter_.downstream(), options_.framing, begin_output,
-                     std::bind_front(&CursorLoader::parse_output, this), goes_on});
+  const auto loaded = command_.load({target_.producer(), waiter_.downstream(), options_.framing,
+                                     std::bind_front(&CursorLoader::begin_output, this),
+                                     std::bind_front(&CursorLoader::parse_output, this), goes_on});
   decoder_.end();
   return loaded;
 }

@@ -6,6 +6,7 @@
 
 #include "engine/produce/input_decoder.h"
 #include "engine/produce/record_loader.h"
+#include "engine/programs/cursor/page_cutter.h"
 
 namespace spool {
 
@@ -30,6 +31,9 @@ class CursorLoader final : public RecordLoader {
   Result<bool> is_new_text(std::string_view text) override;
   /// Tells the current run that a record has passed the filters.
   void on_selected() override { command_.current().on_selected(); }
+  /// With --paged, stops after the entries that the PageCutter has released.
+  Result<bool> parse_records(std::string_view text, bool eof, ParseProgress& progress) override;
+  void begin_output();
   /// Parses and removes the complete records in `text`. The bytes from index `old` on are new, and
   /// are first converted to UTF-8. `eof` says that the run's output ends here.
   [[nodiscard]] Result<void> parse_output(Buffer& text, std::size_t old, bool eof);
@@ -37,6 +41,9 @@ class CursorLoader final : public RecordLoader {
   CursorCommand& command_;
   CountedBadRecords& counted_;
   InputDecoder decoder_;
+  std::optional<PageCutter> page_;  ///< It is set with --paged.
+  std::int64_t entries_ = 0;        ///< The page's parsed records, including malformed ones.
+  bool met_entry_ = false;          ///< The framer's last step has found an entry.
 };
 
 }  // namespace spool

@@ -76,6 +76,47 @@ def feed(run, values, status=0, job=JOB):
     return (run.folder / "seen").read_text()
 
 
+def test_pages_end_among_ties(root):
+    """Invariant: if a page is larger than any group of ties, every row is stored once, in order and in silence."""
+    rng = random.Random(SEED)
+    forms = {"": '{"c":%d,"id":%d}\n', "--input json": '{"c":%d,\n"id":%d}', "--input csv": "%d,%d\n"}
+    for run in Shell(root), Shell(root, served=True):
+        for n, (form, row) in enumerate(forms.items()):
+            values = [value for value in range(12) for _ in range(rng.randint(1, 3))]
+            (run.folder / "table").write_text("".join(f"{c} {i}\n" for i, c in enumerate(values)))
+            (run.folder / "rows.sh").write_text(
+                ("echo c,id\n" if "csv" in form else "")
+                + f"""awk -v c="${{SPOOL_CURSOR:--1}}" -v row='{row.encode("unicode_escape").decode()}' """
+                + """'$1 '$1' c && n++ < '$2' { printf row, $1, $2 }' table""")
+            for m, (more, page) in enumerate((("", "'>' 4"), ("", "'>=' 7"), ("--stream --linger 0", "'>' 5"))):
+                run(f"produce t{n}{m} --resume s{n}{m} --cursor-from .c --paged {form} {more} -- sh rows.sh {page}")
+                said = run.said
+                equal((SEED, form, page, said, list(map(int, run(f"consume t{n}{m} --jq .id")))),
+                      (SEED, form, page, "", list(range(len(values)))))
+
+
+def test_where_a_page_is_cut(root):
+    run = Shell(root)
+    row, bad, large = '{"id":0}', "noise", json.dumps({"c": 1, "pad": "x" * 200_000})
+    for n, (page, status, stored, dead) in enumerate((
+            ([1, 1, 2, 2, 3, 3], 1, 4, 0), ([1, 1, row], 1, 3, 0),
+            # Records without a value belong to the value before them, unless the page begins with one.
+            ([1, row, 2, row], 1, 2, 0), ([row, 1, row, 2], 1, 2, 0),
+            ([1, bad, 2, bad], 1, 1, 1), ([1, large, 2], 1, 1, 1), ([1, 3, 2], 5, 0, 0))):
+        text = "".join((line if isinstance(line, str) else f'{{"c":{line}}}') + "\n" for line in page)
+        run(f"""produce t{n} --resume {n} --cursor-from .c --paged --dead-letter dead{n} --max-record-bytes 100 """
+            """-- sh -c 'test -z "$SPOOL_CURSOR" && cat'""", status, text)
+        equal((n, len(run(f"consume t{n}")), len(run(f"consume dead{n} -J"))), (n, stored, dead))
+
+
+def test_more_ties_than_a_page_holds(root):
+    run = Shell(root)
+    run.append("table", "1 1\n1 2\n1 3\n2 4\n")
+    run.append("rows.sh", """awk -v c="${SPOOL_CURSOR:-0}" '$1 > c && n++ < 2 { print "{\\"c\\":" $1 "}" }' table""")
+    run(f"{JOB} --paged -- sh rows.sh")
+    assert "may skip" in run.said, run.said
+
+
 def test_order(root):
     run = Shell(root)
     for n, (first, second, status) in enumerate((

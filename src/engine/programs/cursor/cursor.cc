@@ -232,6 +232,13 @@ Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) 
   return is_new;
 }
 
+void CursorRun::on_cut(const CursorRun& page) {
+  is_cut_ = true;
+  current_.longest = page.current_.longest;
+  fall_ = page.fall_;
+  has_tokens_ = page.has_tokens_;
+}
+
 Result<void> CursorRun::check(bool has_ended) const {
   // A value that an earlier run has found proves the path, so a stream need not wait for the next.
   if (new_records_ == 0 || has_field_ || (!has_ended && !saved_.first.empty())) return {};
@@ -240,11 +247,12 @@ Result<void> CursorRun::check(bool has_ended) const {
                  {"make the command print it; where a record has no value, it can be null"});
 }
 
-void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged) {
+void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged, bool follows_cut) {
   using Kind = SavedFact::Kind;
   if (!job_had_ties_) job_had_ties_ = file.remembers({Kind::kCursorTies});
   if (shares_value_) file.remember({Kind::kCursorTies});
-  const bool skipped_saved_value = has_moved() && !repeats_value_ && !saved_.first.empty();
+  const bool skipped_saved_value =
+      has_moved() && !repeats_value_ && !saved_.first.empty() && !follows_cut;
   if (*job_had_ties_ && skipped_saved_value && file.remember({Kind::kWarnedOfTies}))
     file.reporter().warning(
         fmt::format("--cursor-from {}: records share values, but the command did not repeat those "

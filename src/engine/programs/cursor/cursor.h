@@ -71,6 +71,9 @@ class CursorRun {
   /// Notes that a record was skipped or dead-lettered, whether or not it was admitted. Errors and
   /// warnings then name bad records as a possible cause.
   void on_bad_record() { has_bad_ = true; }
+  /// Notes that --paged leaves the rest of the output to the next run. `page` has admitted all of
+  /// it, and so knows the page's size and any fall of the cursor.
+  void on_cut(const CursorRun& page);
 
   /// Detects a wrong PATH: fails if the run has new records and none has that field. `has_ended`
   /// says that the run's output is complete. If an earlier run has moved the cursor, PATH is known
@@ -82,8 +85,9 @@ class CursorRun {
   /// - all records of the run were bad; or
   /// - the run seems to be a full page of saved ties, which the job cannot get past.
   ///
-  /// The last two need `has_ended`, which is as in check(). `paged` says that --paged is given.
-  void warn_before_commit(ResumeFile& file, bool has_ended, bool paged);
+  /// The last two need `has_ended`, which is as in check(). `paged` says that --paged is given, and
+  /// `follows_cut` that the previous page was cut, so that all ties of its cursor are stored.
+  void warn_before_commit(ResumeFile& file, bool has_ended, bool paged, bool follows_cut);
   /// Says which warnings of warn_after_commit() were given, so that a command gives each once.
   struct Warned {
     bool of_fall = false;
@@ -95,6 +99,9 @@ class CursorRun {
   /// Returns the cursor to save, which covers all admitted records.
   [[nodiscard]] const SavedCursor& state() const { return current_; }
   [[nodiscard]] bool has_moved() const { return moves_ > 0; }
+  [[nodiscard]] bool is_cut() const { return is_cut_; }
+  [[nodiscard]] std::int64_t new_values() const { return moves_; }
+  [[nodiscard]] std::int64_t records_with_value() const { return records_with_value_; }
   [[nodiscard]] std::int64_t new_records() const { return new_records_; }
   /// Returns the number of admitted records, including the dropped ties.
   [[nodiscard]] std::int64_t records() const { return new_records_ + known_records_; }
@@ -123,6 +130,7 @@ class CursorRun {
   std::int64_t records_with_value_ = 0;  ///< It includes the repeated ties.
   std::int64_t moves_ = 0;
   bool has_bad_ = false;
+  bool is_cut_ = false;
   bool has_field_ = false;      ///< A record had the field, even if it was null.
   bool repeats_value_ = false;  ///< The run's first value was the saved one.
   bool shares_value_ = false;   ///< A new record had the value of an earlier record.

@@ -46,6 +46,7 @@ Result<void> CursorCommand::save_first_checkpoint(Downstream& downstream) {
 Result<void> CursorCommand::start_run(const Sink& sink) {
   const ResumeFile& file = *sink.producer.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
+  if (run_ && committed_ > 0) follows_cut_ = run_->is_cut();
   run_.emplace(std::move(saved), *options_.query, options_.has_cells);
   committed_ = 0;
   text_.clear();
@@ -95,7 +96,7 @@ void CursorCommand::end_process() {
 Result<bool> CursorCommand::commit(const Sink& sink, bool has_ended) {
   ResumeFile& file = *sink.producer.resume_file();
   TRY(run_->check(has_ended));
-  run_->warn_before_commit(file, has_ended, options_.paged);
+  run_->warn_before_commit(file, has_ended, options_.paged, follows_cut_);
   if (run_->new_records() > committed_) {
     file.input().notes = run_->state().notes();
     TRY(sink.downstream.checkpoint(file.input(), Producer::Save::kNow));
@@ -202,7 +203,8 @@ Result<void> CursorCommand::repeat(const Sink& sink) {
     if (ending == Ending::kFailed) {
       TRY_ASSIGN(pause_ms, plan_retry(*process->poll(), backoff));
     } else if (options_.paged && run_->has_moved()) {
-      empty_pages = run_->records() == 1 && stored() == stored_before ? empty_pages + 1 : 0;
+      const bool is_empty = run_->records() == 1 && !run_->is_cut() && stored() == stored_before;
+      empty_pages = is_empty ? empty_pages + 1 : 0;
       pause_ms = empty_pages > 1 ? kEmptyPagePauses.after(empty_pages - 2) : 0;
     } else if (!options_.follow) {
       break;

@@ -108,6 +108,7 @@ class CursorCommand {
   Buffer text_;                 ///< The output that is not parsed yet.
   std::int64_t last_new_record_ms_ = steady_ms();  ///< --timeout counts from here.
   bool timed_out_ = false;
+  bool follows_cut_ = false;  ///< The saved cursor is from a page that --paged has cut.
 };
 
 }  // namespace spool
