@@ -98,8 +98,6 @@ void compare_with_job(CheckpointCopy& copy, const ResumeFile& file) {
   const auto state = parse_resume_state(copy.file.checkpoint, path, job.kind);
   if (!state) return;
   copy.overlap = job.likeness(*state);
-  copy.has_same_program =
-      std::ranges::all_of(job.identity, [&](const SavedFact& f) { return copy.facts.contains(f); });
   // An empty file has no checkpoint. It may be this job's new one, behind a link.
   const auto found = file.fs().stat(path);
   copy.was_file_deleted = found ? found->size == 0 : found.error().code == Errc::kNotFound;
@@ -163,6 +161,10 @@ Result<FoundCheckpoint> JobFinder::find(ResumeFile& file, bool moves) {
   const CheckpointChoice choice = choose_checkpoint(found);
   if (is_new && choice.action != CheckpointChoice::Action::kUseOffer) {
     out.spent.clear();
+    if (choice.action == CheckpointChoice::Action::kOwnCheckpoint && file.options.skip_doubtful &&
+        !file.options.resend_doubtful &&
+        choice.copies.front()->place == CheckpointCopy::Place::kMirror)
+      TRY(adopt_mirrored_results(store_->env(), file, choice.copies.front()->job));
     TRY_ASSIGN(out.adopted, act_on_choice(choice, file));
   } else if (store_ != nullptr) {
     TRY_ASSIGN(out.adopted, settle_offers(*store_, file, out.spent));
@@ -204,6 +206,8 @@ Result<FoundCheckpoint> find_checkpoint_on_node(const Store::Options& options,
                                                 const std::string& root, JobRecordsSource& records,
                                                 ResumeFile& file) {
   const auto store = Store::open(options, root).value_or(nullptr);
+  TRY(store ? refuse_copy_unless_restored(store->env(), file)
+            : file.refuse_copy([] { return false; }));
   JobFinder finder(options.fs, root, store.get(), records, file.options.transactional_label);
   TRY_ASSIGN(FoundCheckpoint found, finder.find(file, /*moves=*/!file.is_for_cluster()));
   if (store) TRY(remove_offers(store->env(), found.spent));

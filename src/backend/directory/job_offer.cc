@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <filesystem>
 #include <unistd.h>
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/resumed_transactions.h"
@@ -176,9 +178,8 @@ Result<bool> needs_offer(Store& store, ResumeFile& file, const JobOffer& offer) 
   return !descends_from(own, offer);
 }
 
-Result<void> check_usable(Store& store, ResumeFile& file, const JobOffer& offer) {
-  const LogEnv& env = store.env();
-  const std::string path = offer.name.path(env);
+Result<void> check_owner(const LogEnv& env, const ResumeFile& file, const JobFileName& name) {
+  const std::string path = name.path(env);
   TRY_ASSIGN(const FileStat root, env.fs.stat(env.root));
   TRY_ASSIGN(const FileStat own, file.fs().stat(file.options.path));
   for (const std::string& part : {path, path + kResultsSuffix})
@@ -187,6 +188,12 @@ Result<void> check_usable(Store& store, ResumeFile& file, const JobOffer& offer)
       return fail(
           Errc::kConflict, fmt::format("'{}' belongs to another user", part),
           {fmt::format("if you trust it, run as root: chown {} {}*", own.owner, shell_word(path))});
+  return {};
+}
+
+Result<void> check_usable(Store& store, ResumeFile& file, const JobOffer& offer) {
+  const LogEnv& env = store.env();
+  TRY(check_owner(env, file, offer.name));
   for (const auto& [name, id] : offer.file.targets) {
     TRY_ASSIGN(const auto topic, find_same_topic(store, name, id));
     if (!topic)
@@ -209,9 +216,9 @@ Result<void> check_usable(Store& store, ResumeFile& file, const JobOffer& offer)
   return {};
 }
 
-Result<void> adopt_results(const LogEnv& env, const ResumeFile& file, const JobOffer& offer) {
+Result<void> adopt_results(const LogEnv& env, const ResumeFile& file, const JobFileName& name) {
   const std::string path = file.results_path();
-  const auto results = env.fs.open(offer.name.path(env) + kResultsSuffix, OpenMode::kRead, 0);
+  const auto results = env.fs.open(name.path(env) + kResultsSuffix, OpenMode::kRead, 0);
   if (!results && results.error().code != Errc::kNotFound) return fail(results.error());
   if (results) {
     TRY_ASSIGN(const auto copy, copy_results(**results, file.fs(), path, kAdoptedResultsMode));
@@ -234,7 +241,7 @@ Result<void> adopt_offer(const LogEnv& env, ResumeFile& file, JobOffer offer) {
     TRY(set_commit_count(env, offer.name.job, offer.file.commits));
     TRY(env.fs.sync_dir(env.root));
   }
-  TRY(adopt_results(env, file, offer));
+  TRY(adopt_results(env, file, offer.name));
   // The logs are those of this checkpoint, whatever other restores have cut off before.
   for (const auto& [topic, id] : offer.file.targets)
     for (const RestoredEnds& restore : read_restores(env, topic))
@@ -281,14 +288,7 @@ Result<std::vector<JobFileName>> find_job_offers(Store& store, const ResumeFile&
 
 Result<bool> settle_offers(Store& store, ResumeFile& file, const std::vector<JobFileName>& offers) {
   if (offers.empty()) return false;
-  if (file.options.skip_doubtful && !file.options.resend_doubtful) {
-    if (!file.loaded())
-      file.reporter().warning(
-          fmt::format("--skip-doubtful discards the restored checkpoint of '{}', so this run "
-                      "starts from the beginning",
-                      file.options.path));
-    return false;
-  }
+  if (file.loaded() && file.options.skip_doubtful && !file.options.resend_doubtful) return false;
   auto offer = choose_offer(store, file, offers);
   if (!offer) {
     Error error = offer.error().at(
@@ -303,6 +303,27 @@ Result<bool> settle_offers(Store& store, ResumeFile& file, const std::vector<Job
   if (!*offer) return false;
   TRY(adopt_offer(store.env(), file, std::move(**offer)));
   return true;
+}
+
+Result<void> adopt_mirrored_results(const LogEnv& env, const ResumeFile& file, std::int64_t job) {
+  TRY(check_owner(env, file, {job}));
+  return adopt_results(env, file, {job});
+}
+
+Result<void> refuse_copy_unless_restored(const LogEnv& env, ResumeFile& file) {
+  std::error_code problem;
+  const std::string root = std::filesystem::weakly_canonical(env.root, problem).string();
+  const std::uint64_t here = XXH3_64bits(root.data(), root.size());
+  const auto has_unseen_restore = [&](const auto& target) {
+    return !UnseenRestores(file, read_restores(env, target.first)).empty();
+  };
+  TRY(file.refuse_copy([&] {
+    return file.value_of(SavedFact::Kind::kDirectory) != here &&
+           (env.fs.stat(JobFileName{directory_job(file.state()), true}.path(env)) ||
+            std::ranges::any_of(file.state().done.target.targets, has_unseen_restore));
+  }));
+  file.set_value(SavedFact::Kind::kDirectory, here);
+  return {};
 }
 
 Result<void> remove_offers(const LogEnv& env, const std::vector<JobFileName>& offers) {

@@ -21,6 +21,12 @@ namespace spool {
 /// opened again. Errc::kConflict if the job needs an offer that it cannot use.
 [[nodiscard]] Result<bool> settle_offers(Store& store, ResumeFile& file,
                                          const std::vector<JobFileName>& offers);
+/// For a job that is about to continue from its mirror: puts back the results that go with that.
+[[nodiscard]] Result<void> adopt_mirrored_results(const LogEnv& env, const ResumeFile& file,
+                                                  std::int64_t job);
+/// As ResumeFile::refuse_copy(). A copy may continue in a directory that the job's topics were
+/// restored into, unless the original writes there too. The file then remembers this directory.
+[[nodiscard]] Result<void> refuse_copy_unless_restored(const LogEnv& env, ResumeFile& file);
 /// Step 4.
 [[nodiscard]] Result<void> remove_offers(const LogEnv& env, const std::vector<JobFileName>& offers);
 /// Whether a job with these options and `target` may be the one that has saved `saved`, whatever

@@ -13,27 +13,17 @@ bool was_taken_over(const CheckpointSearch& search, const CheckpointCopy& record
          });
 }
 
-/// Returns whether the duplicate job can be continued, or may have to be, so that a new job would
-/// store its records twice.
-bool is_live_duplicate_job(const CheckpointSearch& search, const CheckpointCopy& duplicate) {
-  // Nothing ties a cursor to its source: the same command may read another one in this folder.
-  if (!duplicate.has_same_program || duplicate.has_cursor) return false;
-  if (duplicate.is_restored()) return true;
-  if (search.is_own(duplicate)) return !duplicate.was_file_deleted;
-  return !search.has_quorum || search.is_lost(duplicate);
-}
-
-/// Makes the choice for a job whose own path has no checkpoint.
-void choose_among_duplicate_jobs(const CheckpointSearch& search,
-                                 const std::vector<const CheckpointCopy*>& duplicates,
-                                 CheckpointChoice& out) {
-  std::ranges::copy_if(
-      duplicates, std::back_inserter(out.copies),
-      [&](const CheckpointCopy* duplicate) { return is_live_duplicate_job(search, *duplicate); });
+/// Revises the choice to start if a duplicate job has stored the input.
+void consider_duplicate_jobs(const CheckpointSearch& search,
+                             const std::vector<const CheckpointCopy*>& duplicates,
+                             CheckpointChoice& out) {
   if (duplicates.empty()) return;
+  const auto found = std::ranges::find_if(duplicates, [&](const CheckpointCopy* c) {
+    return c->is_restored() || search.is_own(*c) || !search.has_quorum || search.is_lost(*c);
+  });
   using enum CheckpointChoice::Action;
-  out.action = out.copies.empty() ? kStartBesideDuplicateJob : kDuplicateJob;
-  if (out.copies.empty()) out.copies = duplicates;
+  out.action = found != duplicates.end() ? kDuplicateJob : kStartBeside;
+  out.copies = {found != duplicates.end() ? *found : duplicates.front()};
   std::erase(out.unused, out.copies.front());
 }
 
@@ -71,10 +61,6 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
     if (copy->is_restored()) out.unused.push_back(copy);
     if (copy->overlap == JobOverlap::kSameOptions) duplicates.push_back(copy);
   }
-  if (with_same_path.empty()) {
-    choose_among_duplicate_jobs(search, duplicates, out);
-    return out;
-  }
   // A rule makes the choice and returns true if `fits` accepts a copy.
   const auto rule = [&](CheckpointChoice::Action action, const auto& fits) {
     for (const CheckpointCopy* copy : with_same_path)
@@ -84,7 +70,7 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
   };
   if (rule(kUseOffer,
            [](const CheckpointCopy& c) { return c.place == CheckpointCopy::Place::kOffer; }) ||
-      rule(kStartAgain,
+      rule(kOwnCheckpoint,
            [&](const CheckpointCopy& c) {
              return search.is_own(c) && c.overlap != JobOverlap::kOtherInput;
            }) ||
@@ -95,9 +81,12 @@ CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {
       rule(kTakeOver, [&](const CheckpointCopy& c) { return search.is_lost(c); }) ||
       rule(kTakenOver, [&](const CheckpointCopy& c) { return was_taken_over(search, c); }) ||
       rule(kSilentNode, [&](const CheckpointCopy& c) { return search.silent.contains(c.node); }) ||
-      rule(kStartBeside, [](const CheckpointCopy&) { return true; })) {
+      rule(kStartBeside,
+           [](const CheckpointCopy& c) { return c.overlap != JobOverlap::kOtherInput; })) {
     if (out.action == kTakeOver && out.copies.size() > 1) out.action = kSeveralLost;
   }
+  if (out.action == kStart || out.action == kStartBeside)
+    consider_duplicate_jobs(search, duplicates, out);
   return out;
 }
 

@@ -4,10 +4,9 @@
 /// that the nodes of a cluster have saved in the topic __spool_jobs. The caller collects the
 /// copies, choose_checkpoint() chooses without any I/O, and act_on_choice() carries out the choice.
 ///
-/// Invariant: a job never starts from the beginning without a warning if
-/// - the target has a checkpoint for the job that was restored from a backup,
-/// - the job's checkpoint was last saved by another log directory, or
-/// - a duplicate job (the same job with its resume file in another folder) has stored its input.
+/// Invariant: unless --resend-doubtful is given, a job does not start from the beginning if its own
+/// checkpoint, or that of a duplicate job (the same job with its resume file in another folder),
+/// covers some of its input. A checkpoint that a running node has saved is another job's.
 
 #include <set>
 #include <string>
@@ -39,18 +38,16 @@ struct CheckpointSearch {
 struct CheckpointChoice {
   /// What the job does. Each comment below gives the situation that leads to the action.
   /// - kUseOffer and kTakeOver continue the job from a copy.
-  /// - kStart starts from the beginning. The other kStart... actions do so with a warning.
+  /// - kStart starts from the beginning, and kStartBeside does so with a warning.
   /// - The rest refuse to start, unless --resend-doubtful is given.
   enum class Action : std::uint8_t {
-    kUseOffer,  ///< This directory has the job's checkpoint from a restored backup.
-    /// No copy concerns the job, or this directory's own copy covers none of the present input.
-    kStart,
+    kUseOffer,     ///< This directory has the job's checkpoint from a restored backup.
+    kStart,        ///< No copy concerns the job, or those with its path cover none of its input.
     kTakeOver,     ///< Exactly one lost node has saved the job's checkpoint.
-    kStartBeside,  ///< Another running node has a job with the same resume path.
-    kStartAgain,   ///< The job's resume file was deleted, and it had stored the same input.
-    /// A duplicate job exists, but cannot be continued: it has another program, uses --cursor-from,
-    /// has lost its resume file, or is on another running node.
-    kStartBesideDuplicateJob,
+    kStartBeside,  ///< A job on another running node has stored the same input.
+    /// The job's resume file was deleted, and this directory's copy covers some of the input.
+    /// --skip-doubtful continues from that copy.
+    kOwnCheckpoint,
     /// Another node has saved the job, and without a quorum it is unknown whether that node runs.
     kNoQuorum,
     kOfferElsewhere,  ///< A running node has the job's checkpoint from a restored backup.
@@ -69,7 +66,7 @@ struct CheckpointChoice {
 
 /// Chooses the action, ignoring copies that newer ones have replaced. Among the copies with the
 /// job's own path, an offer comes first, then this directory's own copies, and then those of other
-/// nodes. Duplicate jobs matter only if no copy has the job's path.
+/// nodes. Duplicate jobs matter only if the job would otherwise start.
 [[nodiscard]] CheckpointChoice choose_checkpoint(const CheckpointSearch& search);
 
 }  // namespace spool

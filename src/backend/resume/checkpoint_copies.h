@@ -30,10 +30,9 @@ struct CheckpointCopy {
   std::int64_t stored = 0;  ///< The records stored, including an unconfirmed transaction's.
   std::set<SavedFact> facts = {};
   bool has_cursor = false;  ///< The job has --cursor-from.
-  // The last three compare the copy with a starting job whose resume file is missing. They are set
+  // The last two compare the copy with a starting job whose resume file is missing. They are set
   // only if both resume files have the same name, in whatever folder.
   JobOverlap overlap = JobOverlap::kOtherInput;  ///< Whether they share input and options.
-  bool has_same_program = false;
   bool was_file_deleted = false;  ///< The copy's resume file is missing or empty on this machine.
 
   /// Makes a kOffer or a kMirror, as `name` says, and parses its checkpoint.

@@ -5,23 +5,11 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "base/encoding.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
 
 namespace spool {
 namespace {
-
-/// Undoes append_note_text().
-std::string unescaped_note(std::string_view word) {
-  std::string out(take_field(word, '\\'));
-  while (!word.empty()) {
-    const std::string_view piece = take_field(word, '\\');  // "xHH" and plain text
-    if (std::string byte; piece.size() >= 3 && decode_hex(piece.substr(1, 2), byte))
-      out.append(byte).append(piece.substr(3));
-  }
-  return out;
-}
 
 Result<bool> adopt_record(const CheckpointCopy& record, ResumeFile& file) {
   TRY_ASSIGN(ResumeState state,
@@ -66,20 +54,25 @@ std::string duplicate_job_text(const CheckpointCopy& duplicate) {
 }
 
 Result<bool> refuse_duplicate_job(const CheckpointCopy& duplicate, ResumeFile& file) {
+  const bool needs_option = duplicate.was_file_deleted && !duplicate.is_restored();
   return refuse_unless_resending(
       file, duplicate_job_text(duplicate),
-      fmt::format("to continue that job, use --resume {}", shell_word(duplicate.file.resume_path)));
+      fmt::format("to continue that job, {}use --resume {}{}",
+                  duplicate.was_file_deleted ? "create its folder if that is gone, and " : "",
+                  shell_word(duplicate.file.resume_path), needs_option ? " --skip-doubtful" : ""));
 }
 
-void warn_of_duplicate_job(const CheckpointCopy& duplicate, const ResumeFile& file) {
-  const bool can_continue = !duplicate.was_file_deleted || duplicate.is_restored();
-  file.reporter().warning(
-      fmt::format("'{}' starts from the beginning, although {}", file.options.path,
-                  duplicate_job_text(duplicate)),
-      {can_continue ? fmt::format("if that is the same job, this run repeats its records; its "
-                                  "checkpoint is used with --resume {}",
-                                  shell_word(duplicate.file.resume_path))
-                    : "give --resume an absolute path that outlasts the job's folder"});
+Result<bool> continue_or_start_over(const std::vector<const CheckpointCopy*>& own,
+                                    ResumeFile& file) {
+  TRY_ASSIGN(const ResumeFile::Answer answer,
+             file.decide("the file is missing, and its job has already stored this input",
+                         "start over, and store that input a second time",
+                         own.size() == 1 ? "continue from the directory's copy of the file" : ""));
+  if (answer == ResumeFile::Answer::kResend) return false;
+  TRY_ASSIGN(ResumeState state, parse_resume_state(own.front()->file.checkpoint, file.options.path,
+                                                   file.options.kind));
+  TRY(file.adopt(std::move(state)));
+  return true;
 }
 
 }  // namespace
@@ -92,15 +85,8 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
     case kUseOffer:
     case kStart:
       break;
-    case kStartAgain:
-      file.reporter().warning(
-          fmt::format("'{}' is missing, so this run stores again the input that its job had stored",
-                      file.options.path),
-          {"to continue a job instead, keep its resume file"});
-      break;
-    case kStartBesideDuplicateJob:
-      warn_of_duplicate_job(*choice.copies.front(), file);
-      break;
+    case kOwnCheckpoint:
+      return continue_or_start_over(choice.copies, file);
     case kDuplicateJob:
       return refuse_duplicate_job(*choice.copies.front(), file);
     case kTakeOver:

@@ -10,7 +10,7 @@ namespace spool {
 /// Carries out `choice` for the job's empty resume file, `file`. The action must not be kUseOffer,
 /// which the caller handles itself.
 /// - Returns true if `file` has adopted the checkpoint of a cluster node that is down or was
-///   replaced. The file must then be opened again.
+///   replaced, or with --skip-doubtful its own. The file must then be opened again.
 /// - Returns false if the job starts from the beginning.
 /// - Fails with Errc::kConflict if the choice is not to start. With --resend-doubtful, it returns
 ///   false instead.

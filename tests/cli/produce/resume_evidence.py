@@ -206,11 +206,19 @@ def rewritten_source(s):
     assert s.values(directory="copy") == "1 2 1 x y"
 
 
+def copy_to_other_machine(s):
+    """The path that "twin" has saved does not exist there, so it is not known as a copy of "state"."""
+    (s.root / "state").rename(s.root / "elsewhere")
+    s.spool(*s.load(state="elsewhere"))
+    shutil.copy(s.root / "elsewhere", s.root / "twin")
+    (s.root / "elsewhere").rename(s.root / "state")
+
+
 def two_copies(s):
     s.serve()
     s.append(0)
     s.spool(*s.load())
-    shutil.copy(s.root / "state", s.root / "twin")
+    copy_to_other_machine(s)
     loaders = [s.start(*s.load("-f", state=state)) for state in ("state", "twin")]
     lines = [0]
 
@@ -227,7 +235,7 @@ def overtaken_at_the_start(s):
     s.serve()
     s.append(0)
     s.spool(*s.load())
-    shutil.copy(s.root / "state", s.root / "twin")
+    copy_to_other_machine(s)
     s.append(1)
     held, free = threading.Event(), threading.Event()
 

@@ -25,8 +25,8 @@ def shell_in(root, name):
     return run
 
 
-def test_working_directories_never_double_the_input_in_silence(root):
-    """Invariant: whatever folder a run starts in, it stores only new input, or is refused, or warns."""
+def test_working_directories_never_double_the_input(root):
+    """Invariant: whatever folder a run starts in, it stores only new input, or is refused."""
     rand = random.Random(SEED)
     shells = [shell_in(root, name) for name in "abc"]
     shells[0]("topics create source -p 2")
@@ -48,17 +48,20 @@ def test_working_directories_never_double_the_input_in_silence(root):
                 run(job.replace("--resume state", f"--resume {path}"))
             equal((SEED, run.said, sorted(map(int, run(f"consume {target}")))), (SEED, "", list(range(1, lines + 1))))
         (home.folder / "state").unlink()
-        run = rand.choice(shells)
-        run(job)
-        assert "warning" in run.said, run.said
-        (run.folder / "state").unlink()
+        other = next(run for run in shells if run is not home)
+        other(job, 4)
+        hinted = other.said.split("use ")[1].splitlines()[0]
+        other(f"{job} --skip-doubtful", 4)
+        other(job.replace("--resume state", hinted))
+        equal(len(other(f"consume {target}")), lines)
+        (home.folder / "state").unlink()
 
 
 def test_what_makes_a_twin(root):
     first = shell_in(root, "first")
     for n, (text, options, status, says) in enumerate([
             ("1\n2\n", "", 4, "--resend-doubtful"), ("1\n", "--resend-doubtful", 0, "warning"),
-            ("1\n", "--exec cat", 0, "warning"), ("1\n", "-k key", 0, ""), ("other\n", "", 0, "")]):
+            ("1\n", "--exec cat", 4, "--resend-doubtful"), ("1\n", "-k key", 0, ""), ("other\n", "", 0, "")]):
         Path(root, "in.log").write_text("1\n", encoding="utf-8")
         job = f"produce t{n} {root}/in.log --resume state{n}"
         first(job)
@@ -68,20 +71,20 @@ def test_what_makes_a_twin(root):
         assert says in second.said and ("state" in second.said) == bool(says), (options, second.said)
 
 
-def test_a_cursor_job_warns_of_its_twin_and_goes_on(root):
+def test_a_cursor_job_is_refused_beside_its_twin(root):
     first = shell_in(root, "first")
     Path(root, "rows.sh").write_text('test -n "$SPOOL_CURSOR" || seq -f \'{"id":%g,"n":1}\' "$1"', encoding="utf-8")
-    for n, (rows, old, new, warns) in enumerate([
+    for n, (rows, old, new, is_twin) in enumerate([
             (2, "", "", True), (2, " -- ", " --retries 1 -- ", True), (0, "", "", False),
             (2, "state", "other", False), (2, "produce t", "produce u", False), (2, ".id", ".n", False),
             (2, " -- ", " -k key -- ", False), (2, " -- ", " --jq . -- ", False), (2, " sh ", " sh -e ", False)]):
         job = f"produce t{n} --resume state{n} --cursor-from .id -- sh {root}/rows.sh {rows}"
         first(job)
         second = shell_in(root, str(n))
-        second(job.replace(old, new, 1) if old else job)
-        equal((new, second.said, f"state{n}" in second.said), (new, second.said, warns))
-        if warns:
-            assert "warning" in second.said and f"--resume {first.folder}/state{n}" in second.said, second.said
+        second(job.replace(old, new, 1) if old else job, 4 if is_twin else 0)
+        equal((new, second.said, f"--resume {first.folder}/state{n}" in second.said), (new, second.said, is_twin))
+        if is_twin:
+            second(job.replace(" -- ", " --resend-doubtful -- "))
             second(job)
             equal((second.said, len(second(f"consume t{n}"))), ("", 2 * rows))
 

@@ -117,7 +117,11 @@ def test_jobs_with_the_same_path():
             return on(node, f"{LOAD} {options}", status=status).stderr
 
         on.write(1)
-        equal([without_file(1), "stores again" in without_file(1), len(on.stored())], ["", True, 2])
+        equal(without_file(1), "")
+        assert "already stored" in without_file(1, status=4)
+        without_file(1, "--skip-doubtful")
+        equal(len(on.stored()), 1)
+        without_file(1, "--resend-doubtful")
         on.cluster.stop(1)
         on.await_state(1, "fenced")
         assert "checkpoint of node 1" in without_file(2)

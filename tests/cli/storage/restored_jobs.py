@@ -96,7 +96,7 @@ def test_discarded_offers(root):
     fresh(root)
     equal(sh(LOAD, BACK_UP, DELETE, RESTORE, LOAD), "")
     before = glob.glob("log/spool.job-*")
-    sh("rm state", LOAD)
+    sh("rm state", f"{LOAD} --resend-doubtful")
     equal(len(stored()), 200)
     assert job_files() == [""] and glob.glob("log/spool.job-*") != before
     fresh(root)

@@ -91,11 +91,9 @@ CheckpointCopy with_same_input(CheckpointCopy copy) {
   return copy;
 }
 
-CheckpointCopy as_twin(CheckpointCopy copy, bool has_same_program = true,
-                       bool was_file_deleted = false) {
+CheckpointCopy as_twin(CheckpointCopy copy, bool was_file_deleted = false) {
   copy.file.resume_path = "/other/state";
   copy.overlap = JobOverlap::kSameOptions;
-  copy.has_same_program = has_same_program;
   copy.was_file_deleted = was_file_deleted;
   return copy;
 }
@@ -172,7 +170,8 @@ TEST(CheckpointChoice, Table) {
        {mirror_of(1), record_of(1, kDownNode, 9)},
        kTakeOver},
       {"no answer", kNode, {record_of(1, kRunningNode), record_of(2, kMuteNode)}, kSilentNode},
-      {"a running node", kNode, {record_of(1, kRunningNode)}, kStartBeside},
+      {"a running node", kNode, {with_same_input(record_of(1, kRunningNode))}, kStartBeside},
+      {"other input there", kNode, {record_of(1, kRunningNode)}, kStart},
       {"other jobs",
        kNode,
        {under_other_path(mirror_of(1)), under_other_path(record_of(2, kDownNode))},
@@ -192,27 +191,14 @@ TEST(CheckpointChoice, Table) {
        {under_other_path(offer_of(1)), under_other_path(as_restored(record_of(1, kThisNode)))},
        kStart,
        1},
-      {"the same input again", kStandalone, {with_same_input(mirror_of(1))}, kStartAgain},
+      {"the same input again", kStandalone, {with_same_input(mirror_of(1))}, kOwnCheckpoint},
       {"other options", kStandalone, {with_same_input(under_other_path(mirror_of(1)))}, kStart},
       {"a twin", kStandalone, {as_twin(mirror_of(1))}, kDuplicateJob},
-      {"a twin and a namesake", kStandalone, {as_twin(mirror_of(1)), mirror_of(2)}, kStart},
-      {"a twin with another program",
-       kStandalone,
-       {as_twin(mirror_of(1), false)},
-       kStartBesideDuplicateJob},
-      {"a deleted twin",
-       kStandalone,
-       {as_twin(mirror_of(1), true, true)},
-       kStartBesideDuplicateJob},
-      {"a restored twin", kStandalone, {as_twin(offer_of(1), true, true)}, kDuplicateJob},
-      {"a twin on a lost node",
-       kNode,
-       {as_twin(record_of(1, kDownNode), true, true)},
-       kDuplicateJob},
-      {"a twin on a running node",
-       kNode,
-       {as_twin(record_of(1, kRunningNode))},
-       kStartBesideDuplicateJob},
+      {"a twin and a namesake", kStandalone, {as_twin(mirror_of(1)), mirror_of(2)}, kDuplicateJob},
+      {"a deleted twin", kStandalone, {as_twin(mirror_of(1), true)}, kDuplicateJob},
+      {"a restored twin", kStandalone, {as_twin(offer_of(1), true)}, kDuplicateJob},
+      {"a twin on a lost node", kNode, {as_twin(record_of(1, kDownNode), true)}, kDuplicateJob},
+      {"a twin on a running node", kNode, {as_twin(record_of(1, kRunningNode))}, kStartBeside},
       {"a twin, and no quorum", kStoppedNode, {as_twin(record_of(1, kRunningNode))}, kDuplicateJob},
       {"it was deleted", kNode, {under_other_path(as_restored(record_of(1, kThisNode)))}, kStart},
   };
