@@ -383,7 +383,6 @@ Result<ReplayAttempt::Outcome> ReplayCommand::store(ReplaySources& sources,
   if (writing.resume && !options_.verbatim)
     writing.resume->likeness =
         std::bind_front(overlap_of_replay, ends.topics, writing.resume->identity);
-  writing.crc32_hint = "to match librdkafka, pipe consume -J into produce -J --partitioner crc32";
   if (!ends.topics.empty())
     writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
   writing.codec = read.group.codec;

@@ -8,8 +8,9 @@ namespace spool {
 
 inline constexpr std::int64_t kKeySampleMs = 5000;
 
-/// Whether at least ten keys, and more than chance explains, are where crc32 puts them and murmur2
-/// does not. Reads a bounded part of both ends of the log, and passes over what it cannot read.
+/// Whether the newest keys of each partition are all where crc32 puts them, and murmur2 puts at
+/// least ten of them elsewhere. The first other key ends the reading, so another topic usually
+/// costs one fetch. It passes over what it cannot read.
 [[nodiscard]] bool has_crc32_keys(Backend& backend, const TopicInfo& topic);
 
 }  // namespace spool

@@ -4,11 +4,11 @@
 #include <random>
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
 #include "backend/consumer.h"
 #include "backend/record_limit.h"
 #include "base/clock.h"
-#include "base/human_time.h"
 #include "base/shell_words.h"
 #include "store/internal_topics.h"
 
@@ -21,8 +21,6 @@ constexpr std::int64_t kTimePerLook = 10;
 constexpr std::int64_t kConfigsPerMs = 8;
 /// The least time between two looks that refused records cause.
 constexpr std::int64_t kRefusalLookMs = 100;
-/// Without a terminal or -v, a topic's keys are sampled at this keyed record, or at a tombstone.
-constexpr std::int32_t kUnattendedSampleKeys = 100;
 
 /// Whether `now` is the same topic, with further partitions after those that are `known`.
 bool has_grown(const TopicInfo& known, const TopicInfo& now) {
@@ -70,12 +68,10 @@ std::optional<std::int64_t> expiry_ms(const TopicInfo& topic) {
 TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
     : info_(std::move(info)),
       options_(options),
+      kind_(options.partitioner.value_or(options.default_partitioner)),
       // A broker's directory may lack partitions: records are spread over those that it has.
-      partitioner_(options.partitioner.value_or(options.default_partitioner),
-                   static_cast<std::int32_t>(info_.partitions.size()), std::random_device()()) {
-  const bool attended =
-      options.reporter.shows(Level::kRoutine) || options.reporter.shows(Level::kDetail);
-  keys_until_sample_ = attended ? 1 : kUnattendedSampleKeys;
+      partitioner_(kind_, static_cast<std::int32_t>(info_.partitions.size()),
+                   std::random_device()()) {
   derive_settings();
 }
 
@@ -93,23 +89,46 @@ void TopicProducer::derive_settings() {
       applies("message.timestamp.before.max.ms") ? c.message_timestamp_before_max_ms() : INT64_MAX;
   after_max_ms_ =
       applies("message.timestamp.after.max.ms") ? c.message_timestamp_after_max_ms() : INT64_MAX;
-  retention_ms_ = expiry_ms(info_);
-  expired_before_ = TimestampMs(INT64_MAX);
+  // Without its own retention.ms, a directory's topic may have the default of a running broker.
+  may_expire_ = retention_ && info_.config_known && (expiry_ms(info_) || !c.is_set("retention.ms"));
+}
+
+/// Otherwise the key needs no sample, which spares some small writes the read of the topic.
+bool TopicProducer::hashes_differ(std::string_view key) const {
+  const auto count = static_cast<std::int32_t>(chosen_from_);
+  return count > 1 && partition_by_hash(PartitionerKind::kMurmur2, key, count) !=
+                          partition_by_hash(PartitionerKind::kCrc32, key, count);
+}
+
+void TopicProducer::use_crc32() {
+  kind_ = PartitionerKind::kCrc32;
+  reseed(std::random_device()(), chosen_from_);
 }
 
 void TopicProducer::sample_keys() {
-  if (options_.partitioner || options_.crc32_hint.empty() || !options_.has_crc32_keys ||
-      partition_count() == 1 || producer_->created_.contains(name()) ||
-      !options_.has_crc32_keys(info_))
+  may_sample_ = false;
+  if (partition_count() == 1 || producer_->has_created(name()) || !options_.has_crc32_keys(info_))
     return;
-  options_.reporter.warning(
-      fmt::format("compacted topic '{}' has keys partitioned by crc32, which records partitioned "
-                  "by murmur2 may not replace",
-                  name()),
-      {options_.crc32_hint});
+  use_crc32();
+  options_.reporter.routine(
+      fmt::format("using --partitioner crc32, which has placed the keys of topic '{}'", name()));
 }
 
-/// A cluster does not announce that a limit was lifted. Returns whether the config has changed.
+/// A rerun must find each record where an interrupted run put it. So a job chooses before its first
+/// checkpoint, and keeps that choice once it has begun.
+void TopicProducer::keep_placement(ResumeFile& file) {
+  const SavedFact crc32{SavedFact::Kind::kCrc32Keys, XXH3_64bits(name().data(), name().size())};
+  const SavedFact unwrapped{SavedFact::Kind::kKeysDoNotWrap};
+  if (file.has_begun(name())) {
+    if (may_sample_ && file.remembers(crc32)) use_crc32();
+    folds_keys_ = !file.remembers(unwrapped);
+  } else {
+    partitioner_kind() == PartitionerKind::kCrc32 ? file.remember(crc32) : file.forget(crc32);
+    if (options_.folds_partitions && name() != file.options.side_target) file.remember(unwrapped);
+  }
+  may_sample_ = false;
+}
+
 bool TopicProducer::renew_before_refusing() {
   const std::int64_t began = steady_ms();
   if (began < next_renewal_ms_) return false;
@@ -126,33 +145,7 @@ bool TopicProducer::fits_large(const ProducerRecord& record) {
 
 void TopicProducer::reseed(std::uint64_t seed, std::size_t partitions) {
   chosen_from_ = std::min(partitions, partition_count());
-  partitioner_ = Partitioner(options_.partitioner.value_or(options_.default_partitioner),
-                             static_cast<std::int32_t>(chosen_from_), seed);
-}
-
-void TopicProducer::warn_if_expired(TimestampMs timestamp) {
-  // A record that is stamped as it is sent is a moment old by now.
-  constexpr std::int64_t kFreshMs = 1000;
-  expired_before_ = TimestampMs(INT64_MIN);
-  if (!retention_ms_) return;
-  const std::int64_t now = SystemClock().now().value();
-  expired_before_ = TimestampMs(now - std::max(*retention_ms_, kFreshMs));
-  if (timestamp >= expired_before_ || timestamp < TimestampMs(0)) return;
-  const std::string limit = human_seconds(*std::exchange(retention_ms_, std::nullopt) / 1000);
-  const bool needs_broker = info_.ours && !info_.served && !info_.config.is_set("retention.ms");
-  const std::string reason = info_.ours && !info_.config.is_set("retention.ms")
-                                 ? "no retention.ms, so a broker"
-                                 : fmt::format("a retention of {} and", limit);
-  const std::string text =
-      fmt::format("a record is {} old, but topic '{}' has {} may delete it at once",
-                  human_seconds((now - timestamp.value()) / 1000), info_.name, reason);
-  const std::string alter =
-      fmt::format("topics alter {} -c retention.ms=-1", shell_word(info_.name));
-  const std::string hint = "to keep it, run: " + options_.command(alter);
-  if (needs_broker)
-    advise("expires", text, {hint});
-  else
-    options_.reporter.warning(text, {hint});
+  partitioner_ = Partitioner(kind_, static_cast<std::int32_t>(chosen_from_), seed);
 }
 
 /// For what depends on the records, and so may first come up in a later run.
@@ -217,10 +210,10 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
 
 Result<PartitionId> TopicProducer::choose(const ProducerRecord& record,
                                           std::optional<PartitionId> named, std::string_view hint) {
-  // A tombstone in the wrong partition deletes nothing, so it is worth the read of the topic.
-  if (!record.value) keys_until_sample_ = std::min(keys_until_sample_, 1);
-  if (!named || !obeys_named_partitions()) return partition_for(record.key);
-  if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
+  if (!named || !obeys_named_partitions() || (by_key_ && record.key))
+    return partition_for(record.key);
+  if ((folds_ != Folds::kNo || by_key_) && std::cmp_greater_equal(named->value(), folded_into()) &&
+      (!record.key || folds_keys_ || folded_into() == 1))
     return fold(*named);
   TRY(check_partition(options_, info_, *named, Errc::kInvalid, hint));
   return *named;
@@ -283,6 +276,13 @@ Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
   if (resume_) TRY(resume_->check_target(info.name, &info));
   TRY_ASSIGN(TopicProducer* const topic, add_topic(info));
   topic->producer_ = this;
+  if (options_.make_retention_check) {
+    topic->retention_ = options_.make_retention_check(*this, *topic);
+    topic->derive_settings();
+  }
+  topic->may_sample_ = options_.has_crc32_keys && !options_.partition && !options_.partitioner &&
+                       topic->kind_ == PartitionerKind::kMurmur2;
+  if (resume_) topic->keep_placement(*resume_);
   if (options_.folds_partitions && (resume_ || created_.contains(info.name)))
     topic->folds_ = TopicProducer::Folds::kYes;
   if (topics_.empty() && !options_.partition) next_look_ms_ = steady_ms() + metadata_age_ms();

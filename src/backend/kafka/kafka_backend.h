@@ -59,6 +59,11 @@ class KafkaBackend final : public Backend {
   [[nodiscard]] const remote::Client::Options& options() const { return options_; }
   /// For a client whose failure does not matter: it reports nothing, and gives up after `limit_ms`.
   [[nodiscard]] remote::Client::Options best_effort_options(std::int64_t limit_ms) const;
+  /// Another backend for the same cluster, with those options.
+  [[nodiscard]] std::unique_ptr<KafkaBackend> best_effort(std::int64_t limit_ms) const {
+    return std::make_unique<KafkaBackend>(best_effort_options(limit_ms), native_mode_, scratch_dir_,
+                                          "");
+  }
   /// Holds the undo points of all clusters; empty if the user has no state directory.
   [[nodiscard]] const std::string& undo_dir() const { return undo_dir_; }
   /// How long to wait for the next acknowledgement, if there is a limit.

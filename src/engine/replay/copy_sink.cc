@@ -110,8 +110,6 @@ Result<bool> CopySink::send(ReplaySource& source) {
     source.done = record.offset;  // All earlier records were sent or left out.
     TRY(checkpoints_.save(Downstream::Save::kNow));
   }
-  if (record.key && !source.rule->keep && source.rule->hash == PartitionerKind::kMurmur2)
-    target.note_murmur2_key();
   if (copied_ids_ != nullptr) {
     copied_ids_->note_read(source.at().topic, target.name(), {copy.key, copy.value, copy.headers});
     copied_ids_->note_written({copy.key, copy.value, copy.headers});

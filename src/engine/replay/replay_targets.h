@@ -67,7 +67,7 @@ class ReplayTargets {
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   void advise_of_retention();
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);
-  [[nodiscard]] PartitionerKind key_hash();
+  [[nodiscard]] PartitionerKind key_hash(TopicProducer& target);
   [[nodiscard]] Result<void> count_losses(
       const std::map<TopicPartition, TargetProgress::End>& saved);
 
