@@ -46,11 +46,8 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
                  ? fmt::format("{} has offsets {} to {}", first.name(), first.log_start.value(),
                                first.high_watermark.value() - 1)
                  : fmt::format("{} offsets lie outside it", human_count(offsets))),
-        {"to see their times, run: " + spool_command(fmt::format("topics describe {} --histogram",
-                                                                 shell_word(first.at.topic))),
-         options.positional ? "if timestamps are out of order, use --during " +
-                                  time_range_text(*options.positional)
-                            : ""});
+        {"to see their times, run: " +
+         spool_command(fmt::format("topics describe {} --histogram", shell_word(first.at.topic)))});
   }
 }
 

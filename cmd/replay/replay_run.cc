@@ -14,7 +14,6 @@
 #include "endpoint/named_job.h"
 #include "endpoint/resuming.h"
 #include "engine/consume/read_range.h"
-#include "engine/consume/time_range.h"
 #include "engine/consume/topic_tail.h"
 #include "engine/programs/dead_letter.h"
 #include "engine/programs/dry_run/printing_producer.h"
@@ -338,7 +337,6 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
   for (const auto& [name, partitions] : topics) {
     TRY_ASSIGN(std::int64_t surplus,
                start_near_end(*ends.consumer, partitions, read, decoder, counters));
-    report_unsearched(from_.engine.reporter, partitions);
     for (PartitionReader* r : partitions)
       r->end = r->fetcher->last_stable;
     TimeMerge merge = merge_by_time(partitions, read, decoder);

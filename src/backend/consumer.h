@@ -119,8 +119,6 @@ class Fetcher {
     high_watermark = other.high_watermark;
   }
   [[nodiscard]] virtual bool on_cluster() const { return false; }
-  /// What lies below has to be downloaded.
-  [[nodiscard]] Offset remote_end() const { return on_cluster() ? kNoLimit : local_start; }
 
   /// A hint that seek() or scan() follows, to read from `from` up to `until`. Where fetching takes
   /// round trips, the partitions that are expected or open share them.

@@ -36,9 +36,6 @@ bool has_stuck_transaction(Fetcher& fetcher, Offset first) {
 Result<void> PartitionReader::open(Offset from, Access access, std::size_t peers) {
   close();
   position_ = from;
-  newest_ = {};
-  access_ = access;
-  peers_ = peers;
   finished = caught_up = false;
   if (from >= limit()) {
     finish();
@@ -84,12 +81,7 @@ Result<void> PartitionReader::next_run(BatchRun& run) {
   }
   batch_ = {};
   caught_up = false;
-  TRY(fetcher->next_run(searches_remote() ? std::min(limit(), time_end) : limit(), run));
-  for (const auto& [header, visible] : run.batches) {
-    if (visible) newest_ = std::max(newest_, header.max_timestamp);
-    if (visible && late) late->note_batch(header);
-  }
-  return {};
+  return fetcher->next_run(limit(), run);
 }
 
 Offset PartitionReader::position() const {
@@ -136,15 +128,12 @@ void PartitionReader::check_held_up() {
 
 Result<bool> PartitionReader::next_batch() {
   using Status = Fetcher::Status;
-  if (searches_remote() && position() < limit() && late->ends_at(position()))
-    TRY(open(std::min(fetcher->remote_end(), limit()), access_, peers_));
   if (position() < limit()) {
     if (detached_) TRY(open(position_, Access::kMerged, detached_->peers));
     batch_ = {};
     TRY_ASSIGN(batch_, fetcher->next(end == kNoLimit ? kNoLimit : limit()));
     if (batch_.status == Status::kRecords) {
       bytes_ += batch().size();
-      if (late) late->note_batch(batch());
       record_ = batch_.first;
       return accept();
     }

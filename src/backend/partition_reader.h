@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "backend/consumer.h"
-#include "backend/late_search.h"
 
 namespace spool {
 
@@ -22,8 +21,6 @@ class PartitionReader {
   Offset until = kNoLimit;                ///< exclusive: where the user wants to stop
   std::optional<TimestampMs> until_time;  ///< the first record at or after it sets `until`
   bool until_is_offset = false;           ///< the user gave `until` as a number
-  Offset time_end = kNoLimit;  ///< the first record at or after the user's end time, if looked up
-  std::optional<LateSearch> late;  ///< once it ends, the rest of the remote data is skipped
   bool finished = false;
   bool caught_up = false;  ///< next() found no record, and none is on its way
 
@@ -60,8 +57,6 @@ class PartitionReader {
   [[nodiscard]] RecordTime time() const {
     return {record_->timestamp, at().partition, record_->offset};
   }
-  /// The greatest timestamp since open().
-  [[nodiscard]] TimestampMs newest() const { return newest_; }
   /// The remaining records of this batch, for the caller to drain; null if the range may end in it.
   [[nodiscard]] RecordIterator* rest_of_batch() {
     return batch().next_offset() > limit() || until_time || detached_ ? nullptr : batch_.rest;
@@ -70,9 +65,7 @@ class PartitionReader {
     return batch_.rest == nullptr || batch_.rest->left() == 0;
   }
   /// Whether each record's timestamp decides how far to read, so that next_run() gives nothing.
-  [[nodiscard]] bool reads_singly() const {
-    return until_time || (searches_remote() && position() >= time_end);
-  }
+  [[nodiscard]] bool reads_singly() const { return until_time.has_value(); }
   /// As Fetcher::next_run(). At the limit, the reader finishes instead.
   [[nodiscard]] Result<void> next_run(BatchRun& run);
   /// Everything below this offset was returned or skipped. Never beyond the limit.
@@ -89,12 +82,9 @@ class PartitionReader {
  private:
   void report_open_transaction(Offset first);
   void check_held_up();
-  [[nodiscard]] bool searches_remote() const { return late && position() < fetcher->remote_end(); }
   [[nodiscard]] Result<bool> next_batch();
   [[nodiscard]] bool accept() {
     position_ = record_->offset + 1;
-    newest_ = TimestampMs(std::max(newest_.value(), record_->timestamp.value()));
-    if (late) late->note_record(record_->timestamp);
     if (until_time && record_->timestamp >= *until_time) {
       until = record_->offset;
       until_time.reset();
@@ -114,9 +104,6 @@ class PartitionReader {
   std::unique_ptr<Detached> detached_;
   const RecordView* record_ = nullptr;
   Offset position_;
-  TimestampMs newest_;
-  Access access_ = Access::kScan;  ///< this and the next: of the last open()
-  std::size_t peers_ = 1;
   std::int64_t bytes_ = 0;
   bool open_ = false;
   bool reported_transaction_ = false;
@@ -129,17 +116,15 @@ class PartitionReader {
 
 /// A record as it is stored, and where it is from. Borrows all of it.
 struct FetchedRecord {
-  FetchedRecord(const Fetcher& from, const BatchHeader& header, const RecordView& view,
-                TimestampMs newest_so_far = {})
-      : log(from), batch(header), record(view), newest(newest_so_far) {}
+  FetchedRecord(const Fetcher& from, const BatchHeader& header, const RecordView& view)
+      : log(from), batch(header), record(view) {}
   /// The record that the reader stands at.
   FetchedRecord(const PartitionReader& reader)
-      : FetchedRecord(*reader.fetcher, reader.batch(), reader.record(), reader.newest()) {}
+      : FetchedRecord(*reader.fetcher, reader.batch(), reader.record()) {}
 
   const Fetcher& log;
   const BatchHeader& batch;
   const RecordView& record;
-  TimestampMs newest;  ///< of the partition's records up to this one, as far as that is known
 };
 
 /// The fetchers of any range of pointers to readers.

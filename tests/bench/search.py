@@ -72,15 +72,6 @@ class Search(cliffs.Cliffs):
         yield from self.memory(name, commands[0])
         self.expect_timeouts(20)
 
-    def during(self, name):
-        """An early second, against --exact-times."""
-        consume, start, end = self.load("--timestamp-from", ".at"), "@1700000001", "@1700000002"
-        commands = [*consume, f"--during={start}..{end}"], [*consume, "--from", start, "--until", end, "--exact-times"]
-        yield self.row(name, "ms", *self.turns(self.pairs, *(partial(self.wall_ms, c) for c in commands)), "ratio", 1.1)
-        yield from self.memory(name, commands[0])
-        if Path(self.path("out")).read_text() != "".join(map(event, range(1000, 2000))):
-            raise SystemExit("search.py: other records lie in the range")
-
     def auto_times(self, name):
         """CPU time of --timestamp-format auto, against --timestamp-from on the same lines."""
         path, log, first = self.path("timed"), self.path("timed-log"), 1_700_000_000
@@ -188,7 +179,7 @@ class Search(cliffs.Cliffs):
         yield from self.memory(name, prepared(keys), 160)
         self.shell_seconds(f'[ "$(spool consume t | uniq -c | xargs)" = "{keys} new-0123456789abcdef" ]', SPOOL_DIR=log)
 
-    CASES = (("last", last), ("redrive", redrive), ("during", during), ("auto-times", auto_times), ("cursor", cursor),
+    CASES = (("last", last), ("redrive", redrive), ("auto-times", auto_times), ("cursor", cursor),
              ("where-segments", where), ("where-partitions", where), ("where-avro", where),
              ("grep", grep), ("grep-file", grep_file), ("by-time", by_time), ("compact", compact))
 

@@ -30,15 +30,10 @@ struct FilterOptions {
   bool ignore_case = false;
   bool fixed_strings = false;
   bool invert_match = false;
-  /// A record's timestamp must lie in [not_before, before). --during sets these, and so do --from
-  /// and --until with --exact-times. Reading does not stop at the first record after `before`,
-  /// because timestamps may be out of order.
+  /// A record's timestamp must lie in [not_before, before). Reading does not stop at the first
+  /// record after `before`, because timestamps may be out of order.
   std::optional<TimestampMs> not_before;
   std::optional<TimestampMs> before;
-  /// The times of --from and --until without --exact-times. These only choose the offsets at which
-  /// reading starts and stops, and filter nothing. They are kept for a warning if timestamps are
-  /// out of order.
-  std::optional<TimeRange> positional;
   /// --last-per-key is given. Tombstones then pass --grep, --where and --header.
   bool last_per_key = false;
   std::vector<std::string> where;  ///< All of these expressions of --where must be true.

@@ -85,7 +85,6 @@ class PrintPool {
   // Only the thread that is fetching uses these.
   ReadTurn turn_;
   Offset run_start_;              ///< The last fetched run begins at this offset.
-  TimestampMs newest_before_;     ///< This is the partition's greatest timestamp before that run.
   std::int64_t records_max_ = 0;  ///< -c would count this many if all fetched records matched.
   Result<void> read_;
   // Only the thread that is printing uses these.

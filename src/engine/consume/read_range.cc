@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "engine/consume/time_range.h"
-
 namespace spool {
 namespace {
 
@@ -42,7 +40,6 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
       reader.until_time = TimestampMs(bounds.until->value);  // No record is that new yet.
     } else {
       reader.until = stop;
-      if (bounds.until->kind == Bound::Kind::kTime) reader.time_end = stop;
       reader.until_is_offset = bounds.until->kind == Bound::Kind::kOffset;
       if (const auto hint = time_hint(stop.value());
           stop > log.last_stable && !hint.empty() && warned.insert(stop).second)
@@ -205,7 +202,6 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
     if (reader->fetcher->available)
       TRY(set_range(consumer, options, query, by_time, warned, *reader));
   advise_of_markers(consumer.options.reporter, options, readers, query);
-  if (options.limits_late_search) TRY(limit_late_search(consumer, *options.during, readers));
   return {};
 }
 

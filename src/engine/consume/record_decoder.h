@@ -51,7 +51,6 @@ class RecordDecoder {
     TRY_ASSIGN(const Verdict verdict, may_match ? decide(stored) : Verdict::kFiltered);
     if (verdict != Verdict::kWanted) return leave_out(stored, verdict, counted);
     if (counters_.strict() && strict_check) TRY(check_strictly(stored));
-    filter_.check_time_order(stored.record.timestamp, stored.newest);
     counters_.count_read();
     return Selection{decoded_};
   }

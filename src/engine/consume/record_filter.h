@@ -60,25 +60,13 @@ class RecordFilter {
   [[nodiscard]] bool is_too_old(const BatchHeader& batch) const {
     return batch.max_timestamp < not_before_ && batch.max_timestamp.value() >= 0;
   }
-  /// Watches for records that are out of order, for selected_out_of_range(). Call it for each
-  /// selected record, with its timestamp and the newest timestamp of its partition so far.
-  void check_time_order(TimestampMs time, TimestampMs newest) const {
-    if (out_of_range_ && time < range_start_ && is_late(time, std::max(newest, range_start_)))
-      *out_of_range_ = true;
-  }
-  /// Returns whether a selected record was older than the time of --from, and over a minute out of
-  /// order. That can happen when --from only chooses a start offset (FilterOptions::positional),
-  /// and the caller then suggests --during. In all other cases the result is false.
-  [[nodiscard]] bool selected_out_of_range() const { return out_of_range_ && *out_of_range_; }
   /// Applies --header and the time range, which are the tests that need no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
 
   /// Returns whether any record can be rejected.
   [[nodiscard]] bool filters() const { return filters_; }
-  /// Returns whether records may bypass the filter: it has no test, and does not check time order.
-  [[nodiscard]] bool is_idle() const { return !filters_ && !out_of_range_; }
   /// Returns whether the filter needs nothing but the value, since it has at most --grep.
-  [[nodiscard]] bool needs_only_values() const { return !filters_besides_grep_ && !out_of_range_; }
+  [[nodiscard]] bool needs_only_values() const { return !filters_besides_grep_; }
   /// Returns literals of which every selected value contains at least one, for BatchSearch. An
   /// empty set means that none are known, as with --invert-match.
   [[nodiscard]] const LiteralSet& required() const { return required_; }
@@ -115,8 +103,6 @@ class RecordFilter {
   bool filters_besides_grep_ = false;
   TimestampMs not_before_;
   TimestampMs not_after_;
-  TimestampMs range_start_;  ///< This is the start of FilterOptions::positional.
-  std::shared_ptr<std::atomic<bool>> out_of_range_;  ///< This is null unless times are watched.
   std::unordered_set<std::string, KeyHash, std::equal_to<>> literal_keys_;
   std::vector<std::string> key_globs_;  ///< These are the values of --key that are not literal.
   std::vector<HeaderFilter> headers_;

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "backend/signals.h"
-#include "engine/consume/time_range.h"
 
 namespace spool {
 namespace {
@@ -288,10 +287,8 @@ Result<std::int64_t> start_near_end(Consumer& consumer,
   const auto count = options.tail ? options.tail : options.last;
   if (!count) return std::max<std::int64_t>(options.from_nth.value_or(0) - 1, 0);
   std::int64_t offsets = 0;
-  for (PartitionReader* reader : readers) {
-    TRY(finish_late_search(*reader));
+  for (const PartitionReader* reader : readers)
     offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
-  }
   if (options.tail >= offsets) return 0;
   TailSearch search(readers, *count, options.last ? &decoder : nullptr);
   TRY(search.select_newest());

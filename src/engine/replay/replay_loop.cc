@@ -8,7 +8,6 @@
 #include "base/human_time.h"
 #include "engine/consume/compaction_race_check.h"
 #include "engine/consume/read_range.h"
-#include "engine/consume/time_range.h"
 #include "engine/consume/topic_tail.h"
 
 namespace spool {
@@ -154,18 +153,13 @@ Result<bool> ReplayLoop::run(bool merged) {
     TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
     if (flow == Flow::kStop) return false;
   }
-  if (count_reached()) {
-    readers.clear();
-  } else {
-    // The last records may have come from a new topic of the same name.
-    if (const auto deleted = from.consumer->deleted_topics(true); !deleted.empty())
-      return fail(topic_deleted(*deleted.begin()));
-    for (ReplaySource& s : sources_)
-      sources_.advance_to(s, s.position());
-    compaction_race.warn(*from.backend, *from.consumer, *engine_.counters);
-  }
-  report_unsearched(sources_.reporter(), readers);
-  check_positional_range(*from.backend, *from.consumer, options_.read, decoder_.filter(), readers);
+  if (count_reached()) return true;
+  // The last records may have come from a new topic of the same name.
+  if (const auto deleted = from.consumer->deleted_topics(true); !deleted.empty())
+    return fail(topic_deleted(*deleted.begin()));
+  for (ReplaySource& s : sources_)
+    sources_.advance_to(s, s.position());
+  compaction_race.warn(*from.backend, *from.consumer, *engine_.counters);
   return true;
 }
 

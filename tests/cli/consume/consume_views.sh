@@ -1,6 +1,6 @@
 #!/bin/sh
 # ctest: long
-# --last-per-key, --exact-times, --pretty, --csv, --embed-json, repeated filters and list --long.
+# --last-per-key, --pretty, --csv, --embed-json, repeated filters and list --long.
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need script jq
@@ -26,17 +26,15 @@ views() {
 	printf '%s\n' "$(day 1) a 1" "$(day 2) b 2" "$(day 4) a 3" "$(day 2) c 4" "$(day 5) b " "$(day 6) d 6" |
 		spool produce table -F '%T %k %v\n' -Z --config-topic retention.ms=-1
 	gives 'a:3 c:4 d:6' table --last-per-key -K:
-	gives 'a:1 b:2' table --last-per-key -K: --until 2020-01-03
-	gives 'a:1 b:2 c:4' table --last-per-key -K: --until 2020-01-03 --exact-times
+	gives 'a:1 b:2' table --last-per-key -K: -o @:2020-01-03
+	gives 'a:1 b:2 c:4' table --last-per-key -K: --until 2020-01-03
 	gives 'a:3 d:6' table --last-per-key -K: --key a --key d
 	gives 'a:3' table --last-per-key -K: --where '. < 4'
 	gives 'a:3' table --last-per-key -K: -c 1
 	gives '3 4 6' table --last-per-key --exec cat --stream
-	gives '3' table --from 2020-01-03 --until 2020-01-05 --exact-times
-	gives '3 4' table --from 2020-01-03 --until 2020-01-05
+	gives '3' table --from 2020-01-03 --until 2020-01-05
+	gives '3 4' table -o @2020-01-03:@2020-01-05
 	refused table --last-per-key -g g
-	refused table --exact-times
-	refused table --exact-times --until 1h -g g
 
 	start spool consume table --last-per-key -f -F '%k:%V\n' --where '. > 3' >followed 2>/dev/null
 	eventually 30 lines followed 2

@@ -164,7 +164,7 @@ def check_order(source, rng, ordered, unordered):
         if rng.random() < 0.5:
             start, end = EPOCH + rng.randrange(500), EPOCH + rng.randrange(500, 9000)
             a, b = between(a, start, end), between(b, start, end)
-            argv += ["--from", f"@{start}", "--until", f"@{end}"]
+            argv += ["-o", f"@{start}:@{end}"]
         same(consume(source, "a", "b", "--by-time", *argv)[0], places(filter(wanted, merged(a + b))), source, argv)
         argv += ["--last", count]
         same(consume(source, "a", *argv)[0], places(last(a, wanted, count, ends)), source, argv)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""--during, its limit on a cluster, and the notice of --from and --until. search_model.py has the seeded model."""
+"""--from, --until and --during. search_model.py has the seeded model."""
 
 import os
 from datetime import UTC, datetime
@@ -13,9 +13,9 @@ MARCH = int(datetime(2026, 3, 1, tzinfo=UTC).timestamp())
 HOUR = 3600
 
 
-def load(run, topic, seconds, more="", width=1):
+def load(run, topic, seconds, more=""):
     run(f"produce {topic} -F '%T %v\\n' --config-topic retention.ms=-1 {more}",
-        text="".join(f"{MARCH + s}000 {s:<{width}}\n" for s in seconds))
+        text="".join(f"{MARCH + s}000 {s}\n" for s in seconds))
 
 
 def test_spellings(root):
@@ -30,18 +30,17 @@ def test_spellings(root):
         assert said in run.said, (text, run.said)
 
 
-def test_limit_on_a_cluster(root):
-    run = Shell(root, served=True)
-    # Each record has half a megabyte. The one of second 6 restarts the count, so that 7 is found, but not 8.
-    load(run, "t", [5, *range(100, 190), 6, *range(200, 290), 7, *range(300, 450), 8], "-z none", 500_000)
-    query = f"t --during @{MARCH}..+10s -F '%o\\n'"
-    for command, offsets, notice in (
-            ("consume", "0 91 182", True), ("consume --by-time", "0 91 182", True), ("consume --last 1", "182", True),
-            ("replay --speed max", "0 91 182", True), ("replay --last 1", "182", True), ("consume -c 2", "0 91", False),
-            ("consume --exact-times", "0 91 182 333", False)):
-        equal((command, run(f"{command} {query}"), run.said.count("--exact-times")), (command, offsets.split(), notice))
-    run(f"replay t --during @{MARCH}..+10s --speed max --to-topic copy --resume state")
-    equal(len(run("consume copy -F '%o\\n'")), 4)
+def test_times_select_and_positions_do_not(root):
+    start, end = f"@{MARCH + 10}", f"@{MARCH + 20}"
+    for run in Shell(root), Shell(root, served=True):
+        load(run, "t", [5, 12, 7, 25, 15, 30])
+        for command in "consume t", "replay t --speed max":
+            for options, want in ((f"--from {start} --until {end}", "12 15"), (f"--during {start}..{end}", "12 15"),
+                                  (f"--from {start}", "12 25 15 30"), (f"--until {end}", "5 12 7 15"),
+                                  (f"--until {end} --last 1", "15"), (f"--from 2 --until {end}", "7 15"),
+                                  (f"--from {start} --until 4", "12 25"), (f"-o {start} --until {end}", "12 7 15"),
+                                  (f"-o {start}:{end}", "12 7"), ("--from 1 --until 3", "12 7")):
+                equal((command, options, run(f"{command} {options}"), run.said), (command, options, want.split(), ""))
 
 
 def test_resumed_replay_keeps_its_range(root):
@@ -56,24 +55,6 @@ def test_resumed_replay_keeps_its_range(root):
         equal(run("consume copy"), ["2", "3"])
         run(f"{job}2 --during yesterday", 2)
         run(f"{job}2 {run.said.split('use ')[1].splitlines()[0]}")
-
-
-def test_positions_speak_up_on_evidence(root):
-    start, end = f"@{MARCH + 1000}", f"@{MARCH + 9000}"
-    for run in Shell(root), Shell(root, served=True):
-        for topic, seconds, notice in (
-                ("ordered", [0, 1000, 9000, 9900], False), ("jitter", [1010, 990, 5000, 9010, 8990, 9900], False),
-                ("within", [5000, 2000, 9000], False), ("stray", [5000, 990, 9000], True),
-                ("pooled", [*range(1000, 8000), 990, *range(8000, 9500)], True), ("missed", [9000, 9900, 8990], True)):
-            load(run, topic, seconds, width=1000)
-            want = run(f"consume {topic} -o {start}:{end}")
-            equal(run.said, "")
-            for command in "consume", "replay --speed max":
-                assert run(f"{command} {topic} --from {start} --until {end}") == want
-                equal((topic, command, run.said.count("--during")), (topic, command, notice))
-        equal(run(f"consume missed --during {run.said.split('--during ')[1].split()[0]} -F '%o'"), ["2"])
-        run(f"consume missed -g g --until {end}")
-        equal(run.said, "")
 
 
 if __name__ == "__main__":

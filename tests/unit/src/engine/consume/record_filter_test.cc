@@ -13,7 +13,7 @@ RecordFilter::Outcome filter_one(const RecordFilter& filter, std::optional<std::
 
 TEST(RecordFilter, EveryTestMustPass) {
   FilterOptions options;
-  EXPECT_TRUE(RecordFilter::make(options)->is_idle());
+  EXPECT_FALSE(RecordFilter::make(options)->filters());
   options.key_globs = {"k*"};
   options.headers = {{"kind", "ord*"}};
   options.greps = {"eur"};
