@@ -49,16 +49,18 @@ void report_missing_offsets(const Admin& admin, const GroupOptions& group, Group
 
 }  // namespace
 
-Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
+Result<void> discover_with_group(Backend& backend, const ConsumeOptions& options,
                                  Subscription& subscription) {
+  const GroupOptions& group = options.group;
   const GroupLook look = group_look(group);
-  if (look == GroupLook::kNone) return subscription.discover();
+  const bool may_be_first_run = group.name && !group.offsets_file && options.has_start();
+  if (look == GroupLook::kNone && !may_be_first_run) return subscription.discover();
   TRY_ASSIGN(const auto admin, backend.admin());
-  TRY_ASSIGN(const auto found, admin->offsets_or_none(group.peeked ? *group.peeked : *group.name));
-  for (const auto& [at, committed] : found.offsets)
-    subscription.peeked[at] = committed.offset;
+  GroupRecord& found = subscription.group_before;
+  TRY_ASSIGN(found, admin->offsets_or_none(group.peeked ? *group.peeked : *group.name));
   TRY(subscription.discover());
-  report_missing_offsets(*admin, group, look, found, subscription.topic_names());
+  if (look != GroupLook::kNone)
+    report_missing_offsets(*admin, group, look, found, subscription.topic_names());
   return {};
 }
 

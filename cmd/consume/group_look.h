@@ -7,7 +7,7 @@
 namespace spool {
 
 /// In place of Subscription::discover().
-[[nodiscard]] Result<void> discover_with_group(Backend& backend, const GroupOptions& group,
+[[nodiscard]] Result<void> discover_with_group(Backend& backend, const ConsumeOptions& options,
                                                Subscription& subscription);
 
 }  // namespace spool

@@ -17,11 +17,11 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
   const auto has_records = [](const Fetcher* log) { return log->high_watermark > log->log_start; };
   // Otherwise the preview looks like a program that gives nothing.
   if (engine.dry_run && options.group.peeked && t.read + t.pending == 0 && !options.follow &&
-      !options.from && !options.until && options.count != 0 && options.tail != 0 &&
-      options.last != 0 && std::ranges::any_of(logs, has_records))
+      !options.until && options.count != 0 && options.tail != 0 && options.last != 0 &&
+      std::ranges::any_of(logs, has_records))
     return console().event(
         fmt::format("group '{}' has no unread records to preview", *options.group.peeked),
-        {"to preview records that it has read, add -o start -c 10"});
+        {"to preview records that it has read, give -g a new name, and add -c 10"});
   if (!console().shows(Level::kRoutine) || t.read > t.filtered + t.skipped || t.pending > 0 ||
       options.count == 0 || options.tail == 0 || options.last == 0)
     return;
@@ -37,7 +37,8 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
     const bool one = first.at.topic == logs.back()->at.topic && !options.partitions;
     console().routine(one ? fmt::format("no records: topic '{}' is empty", first.at.topic)
                           : "no records: all the selected partitions are empty");
-  } else if ((options.group.commits() || options.group.peeked) && !options.from && !options.until) {
+  } else if ((options.group.commits() || options.group.peeked) &&
+             (!options.from || options.keeps_position) && !options.until) {
     console().routine("no new records after the committed offsets");
   } else {
     console().routine(

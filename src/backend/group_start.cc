@@ -19,7 +19,7 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
   const std::optional<Offset>& committed = query.committed;
   const bool within = committed && *committed <= log.high_watermark;
   const bool valid = within && !consumer.has_diverged(log.at, *committed, query.witness);
-  // A standby member does not rewind a group that has since passed the end that it saw.
+  // A standby reader does not rewind a group that has since passed the end that it saw.
   const bool chosen = query.chosen && !(valid && *committed > query.chosen_at_end);
   const bool deleted = valid && *committed < log.log_start;
   if (chosen || (valid && !(deleted && query.reset == ResetPolicy::kError))) {
@@ -40,7 +40,8 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
   if (query.reset == ResetPolicy::kError)
     return fail(Errc::kOutOfRange, fmt::format("{}: {} (--reset error)", log.name(), why),
                 {"to start at the oldest record, run once with --reset earliest",
-                 "for another start, use -o once, or 'spool reset-offsets' for a group"});
+                 committed ? "for another start, use reset-offsets, or edit the offsets file"
+                           : "for another start, use -o on a first run, or reset-offsets"});
   Start start{log.log_start, Reason::kEarliest};
   if (query.reset == ResetPolicy::kLatest)
     start = {std::max(query.latest.value_or(log.last_stable), log.log_start), Reason::kLatest};

@@ -11,8 +11,8 @@ namespace spool {
 enum class ResetPolicy : std::uint8_t { kEarliest, kLatest, kError };
 
 struct StartQuery {
-  std::optional<Offset> chosen;     ///< by the user; it overrides the committed offset
-  Offset chosen_at_end = kNoLimit;  ///< the log end when it was chosen, if it depends on that
+  std::optional<Offset> chosen = {};  ///< by the user; it overrides the committed offset
+  Offset chosen_at_end = kNoLimit;    ///< the log end when it was chosen, if it depends on that
   std::optional<Offset> committed;
   ResetPolicy reset = ResetPolicy::kEarliest;
   std::optional<Offset> latest = {};  ///< what kLatest means, if not the last stable offset

@@ -13,9 +13,7 @@ using OffsetsByTime = std::map<std::int64_t, PartitionOffsets>;
 
 OffsetSpec bounds_for(const ConsumeOptions& options, PartitionId partition,
                       const RangeQuery& query) {
-  OffsetSpec out{partition, options.from, options.until};
-  for (const OffsetSpec& spec : options.for_partition)
-    if (spec.partition == partition) out = spec;
+  OffsetSpec out = bounds_of(options, partition);
   if (query.from_log_start) out.from.reset();
   if (query.began && out.from && out.from->kind == Bound::Kind::kEnd)
     out.from = Bound{Bound::Kind::kTime, query.began->value()};
@@ -48,23 +46,44 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
     }
   }
   reader.start = offset_of(bounds.from.value_or(Bound{}), log, by_time);
+  // A follower can wait for records that an open transaction hides.
+  const Offset last = options.follow ? log.high_watermark : log.last_stable;
+  if (query.is_committed && has_closed_range(options, reader.at().partition))
+    reader.start = std::max(log.log_start, std::min(reader.start, last));
   if (!query.keeps_deleted) {
     TRY_ASSIGN(reader.start, retained_from(consumer, log, reader.start, reader.until));
   }
-  // A follower can wait for records that an open transaction hides.
-  const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
     const std::string hint = time_hint(reader.start.value());
     if (hint.empty() || warned.insert(reader.start).second)
       reporter.report({hint.empty() ? Level::kEvent : Level::kWarning,
                        fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
                                    reader.start.value(), last.value(), hint)});
-    if (!options.follow) reader.start = last;
+    if (!options.follow || query.is_committed) reader.start = last;
   }
   if (!options.follow) reader.end = log.last_stable;
   const bool enough = options.count && log.last_stable - reader.start >= *options.count;
   if (log.last_stable < std::min(log.high_watermark, reader.until) && !enough)
     reader.note_open_transaction(log.last_stable);
+  return {};
+}
+
+/// Such an offset is a mistake, and a first run would commit the log ends in its place.
+Result<void> check_starts_in_log(const ConsumeOptions& options,
+                                 const std::vector<PartitionReader*>& readers) {
+  std::map<std::int64_t, Offset> highest_ends;  // by start offset
+  for (const PartitionReader* reader : readers) {
+    const auto from = bounds_of(options, reader->at().partition).from;
+    if (!from || from->kind != Bound::Kind::kOffset) continue;
+    Offset& end = highest_ends[from->value];
+    end = std::max(end, reader->fetcher->available ? reader->fetcher->high_watermark : kNoLimit);
+  }
+  for (const auto& [start, end] : highest_ends)
+    if (Offset(start) > end)
+      return fail(Errc::kOutOfRange,
+                  fmt::format("cannot start at offset {}: the highest log end offset is {}{}",
+                              start, end.value(), time_hint(start)),
+                  {"to read only new records, start at 'end'"});
   return {};
 }
 
@@ -169,11 +188,6 @@ Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
   return *options.partitions;
 }
 
-bool starts_from_end(const ConsumeOptions& options, PartitionId partition) {
-  const auto from = bounds_for(options, partition, {}).from;
-  return from && (from->kind == Bound::Kind::kEnd || from->kind == Bound::Kind::kFromEnd);
-}
-
 Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
                             const std::vector<PartitionReader*>& readers, RangeQuery query) {
   if (readers.empty()) return {};
@@ -183,6 +197,7 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
   const bool has_bounds = starts_later || options.until || !options.for_partition.empty();
   if (scans_to_end || has_bounds) query.offsets.last_stable = true;
   TRY(consumer.load_offsets(fetchers_of(readers), query.offsets));
+  if (query.needs_start_in_log) TRY(check_starts_in_log(options, readers));
 
   std::map<std::int64_t, std::vector<Fetcher*>> times;
   for (const PartitionReader* reader : readers) {

@@ -32,9 +32,6 @@ namespace spool {
 [[nodiscard]] Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
                                                                  const ConsumeOptions& options);
 
-/// Returns whether the partition's start is relative to the log end, as with `-o end` or `-o -10`.
-[[nodiscard]] bool starts_from_end(const ConsumeOptions& options, PartitionId partition);
-
 /// Adjusts how resolve_ranges() works. The defaults follow the options as given.
 struct RangeQuery {
   Consumer::OffsetsQuery offsets = {};  ///< This is passed to Consumer::load_offsets().
@@ -43,6 +40,11 @@ struct RangeQuery {
   /// this time. So a partition that starts late, for lack of a leader, skips no new records.
   std::optional<TimestampMs> began = {};
   bool keeps_deleted = false;  ///< A start may stay below the log start, and no loss is reported.
+  /// The starts will be committed, so one beyond the log end is moved back even with --follow. A
+  /// closed range is clamped to the log, which is no loss.
+  bool is_committed = false;
+  /// Fails with Errc::kOutOfRange if a start offset is beyond the end of all its partitions.
+  bool needs_start_in_log = false;
 };
 /// Turns the options' bounds, such as `--from 1h`, into offsets, and sets three fields of each
 /// reader: `start`; `until`, the end that the user has asked for; and `end`, which without --follow

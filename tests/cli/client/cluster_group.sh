@@ -82,15 +82,6 @@ for how in '' '-c 34'; do
 	sort -n out | cmp - want || fail "not each record once: $how"
 done
 
-# A place to begin counts where the group has read everything, too.
-seq 3 | spool produce -b "$b" again
-for how in '' '-o start'; do
-	# shellcheck disable=SC2086  # words are meant
-	run timeout 60 spool consume -b "$b" again -q -g again $how
-	expect_ok
-	expect_out '1\n2\n3\n'
-done
-
 # --commit end: all that is printed, though the pipe's reader has not taken it; after a signal what
 # he has taken.
 printf '%099d\n' 1 2 3 | spool produce -b "$b" end

@@ -25,7 +25,7 @@ def test_samples(root):
         run(stage)
         equal(run(f"{stage} --dry-run"), [])
         assert "group 'g' has no unread records" in run.said, run.said
-        equal(len(run(f"{stage} --dry-run -o start -c 10")), 6)
+        equal(len(run("consume in -g new --to out --dry-run -c 10")), 6)
 
 
 def test_decimals_stay_exact(root):

@@ -90,7 +90,7 @@ def test_the_notice_comes_once_for_each_expression(root):
             if n == 0:
                 equal(says("--jq '{status, rarer}'", 0), [""] * 3)
                 equal(says("--jq '{status, rarer}'", 4), [[".rarer"]] * 3)
-                run("consume in0 -g c0 --to c0 --jq '{status, rarer}' --dry-run -o start")
+                run("consume in0 -g new --to c0 --jq '{status, rarer}' --dry-run")
                 assert ".rarer" in run.said
 
 

@@ -72,7 +72,7 @@ def check_model(run, rng, dead_letters):
     rng.shuffle(events)
     finished, epoch, edits, shape, stored, position, reused = set(), 0, "", "", 0, 0, 0
     for turn, event in enumerate(["none", *events, "end"]):
-        if event not in ("none", "end"):
+        if event not in ("none", "offset", "end"):
             finished.clear()
             epoch += event != "power cut"
         if event == "reset":
@@ -92,7 +92,7 @@ def check_model(run, rng, dead_letters):
                 "FAILING": " ".join(map(str, rng.sample(range(260), 50 * dead_letters)))}
         (run.folder / "joblog").write_text("")
         effects = len(lines_of(run, "effects"))
-        more = f"{shape} --exec 'exec sh job.sh $PPID{edits}'" + f" -o {position}" * (event == "offset")
+        more = f"{shape} --exec 'exec sh job.sh $PPID{edits}'" + " -o 0" * (event == "offset")
         done = subprocess.run([SPOOL, *run.where, *shlex.split(line + more)], cwd=run.folder, capture_output=True,
                               env=os.environ | {k: str(v) for k, v in plan.items()}, timeout=PATIENCE, check=False)
         context = SEED, turn, event, plan, done.stderr
@@ -150,7 +150,7 @@ def test_no_discard_is_silent(root):
     run = shell(root)
     run("produce t", text="1\n2\n3\n")
     causes = [("-j 1", True), ("--batch 2", True), ("--grep .", True), ("-F '%v \\n'", True), ("command", True),
-              ("-o 0", False), ("reset", False), ("hint", False)]
+              ("reset", False), ("hint", False)]
     command = "sh job.sh || false"  # status 127 gets no hint to skip the record
     for cause, warns in causes:
         gated(run, stop="1 2", command=command)
@@ -163,6 +163,13 @@ def test_no_discard_is_silent(root):
         told = ["warning" in line for line in run.said.splitlines() if "2 finished jobs will run again," in line]
         assert told == [warns] and ran[-1].strip() == "3" and not kept_files(run), (cause, run.said, ran)
         run("reset-offsets -g g -t t --to-earliest --execute")
+
+
+def test_a_start_position_discards_nothing(root):
+    run = shell(root)
+    run("produce t", text="1\n2\n3\n")
+    gated(run, "-o 0", "1 2")
+    equal(gated(run, "-o 0"), (["1", "2", "3"], ["1"]))
 
 
 def test_version_1(root):

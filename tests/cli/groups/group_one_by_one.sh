@@ -38,12 +38,12 @@ expect_status 1
 expect_err_has 'no offset' 'reset-offsets'
 expect_out ''
 
-# What is said about the start counts, and is committed.
-run spool consume t -g exact -o 3 -c 2
+# A new group starts where it is told, and commits that.
+run spool consume t -g placed -o 3 -c 2
 expect_out '3\n4\n'
-run spool consume t -g exact -c 1
+run spool consume t -g placed -c 1
 expect_out '5\n'
-run spool consume t -g exact --until 8
+run spool consume t -g placed --until 8
 expect_out '6\n7\n'
 
 # What a filter drops is consumed.

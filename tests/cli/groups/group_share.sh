@@ -101,11 +101,6 @@ kill -TERM "$h"
 finish "$h" 40
 expect_status 143
 eventually 40 members 't:0,1,2,3,4,5 '
-# From a place that was given: as soon as it has the partition.
-run timeout 40 spool consume t -g chosen -p 0 -o -1 -F '%p\n'
-expect_status 0
-expect_err_has '1 record is repeated'
-expect_out '0\n'
 kill -TERM "$f"
 finish "$f" 40
 cut -d ' ' -f 2 h | cat - f | sort -n | cmp - "$( (seq 1300 && seq 2001 2006) >want && echo want)" ||

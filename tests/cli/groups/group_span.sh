@@ -53,21 +53,14 @@ check() {
 	done
 	expect_eq 'two,0,3 two,1,3 ' "$(exported "g$time")" 'committed'
 
-	# From where the group was, in one partition alone.
-	run spool consume two -g stored -o 0=:1 -o 1=:2
+	# -o stored takes a start back, in one partition alone.
+	run spool consume two -g ends -o 0=:1 -o 1=:2
 	expect_ok
-	expect_eq 'two,0,1 two,1,2 ' "$(exported stored)" 'committed'
-	run spool consume two -g stored -o start -o 1=stored -F '%p %o\n'
-	expect_status 0
-	expect_err_has '1 record is repeated'
+	expect_eq 'two,0,1 two,1,2 ' "$(exported ends)" 'committed'
+	run spool consume two -g stored -o 3 -o 1=stored -F '%p %o\n'
+	expect_ok
 	sort out >all
-	expect_file all '0 0\n0 1\n0 2\n0 3\n1 2\n1 3\n'
-	printf 'two 0 3\ntwo 1 1\n' >offsets
-	run spool consume two --offsets-file offsets -o 2 -o 0=0 -o 0=stored -F '%p %o\n'
-	expect_status 0
-	expect_err_has '1 record is skipped'
-	sort out >all
-	expect_file all '0 3\n1 2\n1 3\n'
+	expect_file all '0 3\n1 0\n1 1\n1 2\n1 3\n'
 	printf 'two 0 3\ntwo 1 1\n' >offsets
 	run spool consume two --offsets-file offsets -o 2 -o stored -v -F '%p %o\n'
 	expect_status 0

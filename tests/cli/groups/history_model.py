@@ -60,8 +60,10 @@ class Model:
 
     def consume_from(self):
         p, start = self.rng.choice(PARTITIONS), self.rng.randrange(self.end)
-        equal(self.run(f"consume t -g g -p {p} -o {start} -c 1"), [str(start)])
-        self.move({p: start + 1}, point=True)
+        self.grow()
+        first = self.offsets.get(p, start)
+        equal(self.run(f"consume t -g g -p {p} -o {start} -c 1"), [str(first)])
+        self.move({p: first + 1}, point=p not in self.offsets)
 
     def kill(self):
         self.grow()
@@ -73,9 +75,9 @@ class Model:
         self.read_to_end([p], killed=True)
 
     def members(self):
-        """Two members start together at chosen offsets. Each is a move, and they share the undo point."""
-        self.grow()
-        old = {p: self.offsets.get(p) for p in (0, 1)}
+        """Two members have their first runs together. Each is a move, and they share the undo point."""
+        self.delete()
+        old = dict.fromkeys((0, 1))
         for p in old:
             self.run.start(f"consume t -g g -p {p} -o end -f", f"out{p}")
             eventually("the commit", lambda p=p: self.stored().get(p) == self.end)

@@ -47,18 +47,15 @@ scenarios() {
 	expect_status 1
 	undo "$g" 't,0,9 ' 'resets that move nothing'
 
-	# Neither a repeated look, nor a start at the committed offset, nor plain reading is a move.
+	# A run sets a point only if it takes its start from an option.
+	move "$g" 1
 	on consume t -g "$g" -o start -c 1 >/dev/null
-	on consume t -g "$g" -o start -c 1 >/dev/null
-	on consume t -g "$g" -o 1 -c 1 >/dev/null
 	on consume t -g "$g" -c 1 >/dev/null
-	on consume t -g "$g" -o 6 --commit never >/dev/null
 	expect_eq 't,0,3 ' "$(offsets "$g")"
-	undo "$g" 't,0,9 ' 'consume -o'
-	on consume t -g "$g" --from 1h >/dev/null
-	undo "$g" 't,0,3 ' 'reading everything again'
+	undo "$g" 't,0,9 ' 'an ignored -o'
+	on groups delete "$g" -q
 	on consume t -g "$g" --from 7 --exec true
-	undo "$g" 't,0,3 ' 'consume --from'
+	undo "$g" '' 'consume --from'
 
 	# A killed consumer has recorded its point, and a refused reset leaves it.
 	start spool consume t -g "$g" -o end -f -p 0 ${b:+-b "$b"}
@@ -69,7 +66,7 @@ scenarios() {
 	fi
 	kill -9 "$pid"
 	finish "$pid" 30
-	undo "$g" 't,0,3 ' 'a killed consumer'
+	undo "$g" '' 'a killed consumer'
 
 	# One that is killed before its first commit has not replaced the point.
 	: >shown
@@ -80,13 +77,13 @@ scenarios() {
 	undo "$g" 't,0,9 ' 'a kill before the move'
 
 	# Members that run together share a point.
-	move "$g" 1 two
 	start spool consume two -g "$g" -o end -f -p 0 ${b:+-b "$b"}
-	eventually 30 at "$g" 't,0,9 two,0,2 two,1,1 '
+	eventually 30 at "$g" 't,0,9 two,0,2 '
 	on consume two -g "$g" -o end -p 1
 	kill "$pid"
 	finish "$pid" 30
-	undo "$g" 't,0,9 two,0,1 two,1,1 ' 'two members'
+	undo "$g" 't,0,9 ' 'two members'
+	move "$g" 1 two
 }
 
 new_groups() {
@@ -191,10 +188,9 @@ run env -u HOME spool reset-offsets -b "$b" -g g --undo -y
 expect_status 1
 expect_err_has XDG_STATE_HOME
 : >file
-run env XDG_STATE_HOME="$T/file" spool consume t -b "$b" -g g -o start -c 1
-expect_status 0
+run env XDG_STATE_HOME="$T/file" spool consume t -b "$b" -g unrecorded -o start -c 1
+expect_ok
 expect_out '1\n'
-expect_err_has 'cannot record an undo point' "$T/file" ' t,0,4'
 # The warning's command also removes the offsets that the group did not have.
 move partial 1 two:0
 run env -u HOME spool reset-offsets -b "$b" -g partial -t two --to-latest -qy

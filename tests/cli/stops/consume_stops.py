@@ -103,19 +103,16 @@ def state_after_rewind():
 def state_after_a_given_start():
     clicks()
     run(COUNT)
-    assert "twice" not in run(f"{COUNT} -o 5").err
-    run(f"{COUNT} -q -o 2").follow("afresh")
-    run(COUNT)
+    run(f"{COUNT} -o 2")
     assert counts() == ["5", "5"]
 
 
 def rewind_without_state():
     clicks()
-    for rewind in ("spool reset-offsets -g g -t in --to-earliest --execute", f"{COUNT} -o 0"):
-        run(f"{COUNT} && spool topics delete state --yes")
-        assert "count twice" not in run(rewind).err
-        run(COUNT)
-        assert counts() == ["5", "5"]
+    run(f"{COUNT} && spool topics delete state --yes")
+    assert "count twice" not in run("spool reset-offsets -g g -t in --to-earliest --execute").err
+    run(COUNT)
+    assert counts() == ["5", "5"]
 
 
 def state_without_offsets():

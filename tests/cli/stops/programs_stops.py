@@ -93,7 +93,7 @@ def skipped_record():
     stopped.lacks("dead-letter")
     stopped.follow("skip only")
     assert (stopped.out + stopped.rerun().out).split() == GOOD
-    for unknown in ("--pipe", "--batch 5 --exec", "-o 0 --exec"):
+    for unknown in ("--pipe", "--batch 5 --exec"):
         stops(f"spool consume in -g g {unknown} '{CRASH}'").lacks("skip only")
     for name, job in jobs(kinds=["replay"]):
         prefix = stops(f"{job} --exec '{CRASH}'").option("begin the command with: (.*)")

@@ -45,7 +45,8 @@ all_have 6 || fail 'records after the gap were delivered'
 
 # The results of a group are deleted.
 for place in "-d$D" "-b$b"; do
-	run spool consume t "$place" -g g -o 0 --to results
+	spool groups delete g "$place" --if-exists -q
+	run spool consume t "$place" -g g --to results
 	expect_status 0
 	! grep 'had to be created' err || fail 'no results are missing'
 	spool topics delete results "$place" -y

@@ -31,13 +31,11 @@ def test_an_empty_result_is_explained(root):
     equal(said(root, "consume", "t", "--key", r"a\[1]"), "")
 
 
-def test_moving_a_group_is_said_and_reset_is_safe(root):
+def test_reset_takes_a_time(root):
     for age in "3h", "2h", "1h":
         spool(root, "produce", "t", "--value", age, "--timestamp", age)
     equal(spool(root, "consume", "t", "-g", "g", "--reset", "150m"), b"2h\n1h\n")
     equal(spool(root, "consume", "t", "-g", "g", "--reset", "150m"), b"")
-    has(said(root, "consume", "t", "-g", "g", "--since", "150m", "-c", "1"), "2 records are repeated", "--undo")
-    has(said(root, "consume", "t", "-g", "g", "-o", "end"), "1 record is skipped")
     equal(said(root, "consume", "t", "-g", "new", "-o", "end"), "")
     has(said(root, "consume", "t", "-g", "g", "--reset", "5", status=2), "a time")
 

@@ -121,7 +121,7 @@ Result<void> FinishedJobCache::inherit(const ConsumedPartition& p,
     if (!name.starts_with(stem)) continue;
     found = std::max(found, fresh.file.jobs_in(join_path(folder_, name), p.start));
     TRY_ASSIGN(const std::string metadata, context_.subscription.committed_metadata(p));
-    if (!p.explicit_start && name.substr(stem.size()) == metadata_value(metadata, kKeptWord)) {
+    if (name.substr(stem.size()) == metadata_value(metadata, kKeptWord)) {
       earlier = join_path(folder_, name);
     } else {
       (void)fs_.unlink(join_path(folder_, name));
@@ -149,7 +149,7 @@ Result<void> FinishedJobCache::assigned(const std::vector<ConsumedPartition*>& p
     context_.reporter().event("-j: reusing the results of " + finished_jobs(tally.reused));
   report_discarded(tally.changed, keeps_ ? "the command, --batch or a filter has changed"
                                          : "only a run with -j 2 or more reuses them");
-  report_discarded(tally.moved, "a reset, -o or another consumer has set the group's offset",
+  report_discarded(tally.moved, "a reset or another consumer has set the group's offset",
                    Level::kEvent);
   return {};
 }

@@ -17,7 +17,7 @@ class SubscriptionTest : public EngineTest {
 
   SubscriptionTest() {
     options.topics = {"t"};
-    options.follow = true;
+    options.follow = options.keeps_position = true;
     options.group.offsets_file = dir / "offsets";
   }
   void create_with_three_records(const std::string& topic) {

@@ -1,0 +1,79 @@
+#include "engine/consume/start_rules.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+
+namespace spool {
+namespace {
+
+std::string how_to_move_offsets(const GroupOptions& group) {
+  if (group.offsets_from) return "to start elsewhere, change the position of --offsets-from";
+  return group.offsets_file
+             ? "to start elsewhere, edit or remove the file; reset-offsets moves only groups"
+             : "to move the group, use reset-offsets; to only look at records, use --peek";
+}
+
+}  // namespace
+
+std::string offsets_holder(const GroupOptions& group) {
+  if (group.offsets_file) return fmt::format("'{}'", *group.offsets_file);
+  const auto& name = group.name ? group.name : group.peeked;
+  return name ? fmt::format("group '{}'", *name) : "--offsets-from";
+}
+
+StartRule::StartRule(const ConsumeOptions& options, const PartitionOffsets& saved)
+    : options_(options), saved_(saved) {
+  if (!options.include) return;
+  auto pattern = Regex::compile_whole(*options.include, "--include");
+  CHECK(pattern.has_value());
+  const auto matches = [&](const auto& entry) { return pattern->matches(entry.first.topic); };
+  if (std::ranges::any_of(saved, matches)) include_ = std::move(*pattern);
+}
+
+bool StartRule::has_begun(const std::string& topic) const {
+  const auto first = saved_.lower_bound({topic, PartitionId(0)});
+  return (first != saved_.end() && first->first.topic == topic) ||
+         (include_ && include_->matches(topic));
+}
+
+bool StartRule::applies_to(const TopicPartition& at) const {
+  if (!start_is_given(options_, at.partition)) return false;
+  if (has_closed_range(options_, at.partition)) return true;
+  return !saved_.contains(at) && (names_partition(options_, at.partition) || !has_begun(at.topic));
+}
+
+Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOffsets& saved,
+                                const PartitionReader& reader, const Reporter& reporter) {
+  const GroupOptions& group = options.group;
+  const Fetcher& log = *reader.fetcher;
+  if (!saved.contains(log.at)) {
+    const Bound from = *bounds_of(options, log.at.partition).from;
+    if (from.kind == Bound::Kind::kOffset && Offset(from.value) < log.log_start)
+      reporter.warning(
+          fmt::format("{}: the range starts at offset {}, but offsets below {} were deleted",
+                      log.name(), from.value, log.log_start.value()));
+    return {};
+  }
+  const Offset committed = saved.at(log.at);
+  const Offset end = std::max(reader.start, reader.until);
+  // An offset outside the log is a loss or a restore, which choose_start() reports.
+  const Offset offset = std::max(log.log_start, std::min(committed, log.high_watermark));
+  if (offset >= reader.start && offset <= end) return {};
+  return fail(Errc::kConflict,
+              fmt::format("{}: {} is at offset {}, but the range {} at offset {}", log.name(),
+                          offsets_holder(group), committed.value(),
+                          offset < reader.start ? "starts" : "ends",
+                          (offset < reader.start ? reader.start : end).value()),
+              {how_to_move_offsets(group)});
+}
+
+void report_ignored_start(const GroupOptions& group, const Reporter& reporter) {
+  reporter.routine(fmt::format("ignoring the start position, because {} has committed offsets",
+                               offsets_holder(group)),
+                   {how_to_move_offsets(group)});
+}
+
+}  // namespace spool

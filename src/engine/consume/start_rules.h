@@ -1,0 +1,49 @@
+#pragma once
+/// Decides what -o and --from mean for a consumer whose offsets outlast the run, in a group, an
+/// offsets file or the store of --offsets-from. They only say where a first run starts, so the same
+/// command can run again without repeating or skipping records.
+
+#include <optional>
+#include <string>
+
+#include "backend/partition_reader.h"
+#include "engine/consume/consume_options.h"
+#include "format/pattern.h"
+
+namespace spool {
+
+/// Returns what keeps the offsets, for messages: "group 'g'", or a file's name in quotes.
+[[nodiscard]] std::string offsets_holder(const GroupOptions& group);
+
+/// Decides where the start that the options give applies, from the offsets before the run:
+/// - In a topic without offsets, it applies to every partition. The topics that --include matches
+///   count as one topic.
+/// - In other topics, it applies only to a partition without an offset that -p or `-o P=` names.
+/// - The start of a closed range always applies, for check_closed_range().
+class StartRule {
+ public:
+  /// Borrows both arguments.
+  StartRule(const ConsumeOptions& options, const PartitionOffsets& saved);
+
+  [[nodiscard]] bool applies_to(const TopicPartition& at) const;
+
+ private:
+  [[nodiscard]] bool has_begun(const std::string& topic) const;
+
+  const ConsumeOptions& options_;
+  const PartitionOffsets& saved_;
+  std::optional<Regex> include_;  ///< This is set only if a matching topic has offsets.
+};
+
+/// For a reader whose closed range is resolved. Fails with Errc::kConflict if its offset in `saved`
+/// lies outside the range. The end counts as inside, so that a finished job can run again. Without
+/// an offset, warns if the start of the range is deleted.
+[[nodiscard]] Result<void> check_closed_range(const ConsumeOptions& options,
+                                              const PartitionOffsets& saved,
+                                              const PartitionReader& reader,
+                                              const Reporter& reporter);
+
+/// Tells a user at a terminal that the run continues at its offsets, despite -o or --from.
+void report_ignored_start(const GroupOptions& group, const Reporter& reporter);
+
+}  // namespace spool
