@@ -90,8 +90,8 @@ Result<void> check_program(const Args& args, const ConsumeOptions& read) {
   return {};
 }
 
-std::uint32_t filter_of(const Args& args) {
-  std::string text;
+std::uint32_t filter_of(const Args& args, const ConsumeOptions& read) {
+  std::string text = read.period ? time_range_text(*read.period) : "";
   for (const OptionDef* const option :
        options_with_role("replay", kSelectsCopies,
                          {"key", "header", "grep", "where", "ignore-case", "invert-match",
@@ -128,9 +128,11 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
           "to begin a job near the end, use --from with a time, such as 1h"));
   TRY_ASSIGN(out.read, read_consume_options(args, now));
   if (out.read.group.has_program())
-    out.read.group.bare_command = command_without_program(
-        "replay", {}, args,
-        {"topic", "include", "partition", "until", "count", "tail", "last", "speed", "fail-empty"});
+    out.read.group.bare_command =
+        command_without_program("replay", {}, args,
+                                {"topic", "include", "partition", "from", "until", "during",
+                                 "count", "tail", "last", "speed", "fail-empty"}) +
+        (out.read.period ? " --during " + time_range_text(*out.read.period) : "");
   out.to_topic = args.value("to-topic");
   out.to_dir = args.value("to-dir");
   out.to_cluster = names_target_cluster(args);
@@ -161,7 +163,7 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   TRY(check_program(args, out.read));
   TRY(check_target(args, out));
   TRY(read_groups(args, out));
-  out.filter = filter_of(args);
+  out.filter = filter_of(args, out.read);
   if (out.read.group.dead_letter && out.read.group.dead_letter == out.to_topic)
     return fail(Errc::kUsage, "--dead-letter and --to-topic need different topics");
   if (out.verbatim) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_note.h"
 #include "base/decode_text.h"
 #include "base/text_file.h"
 #include "group/commit_witness.h"
@@ -22,22 +23,19 @@ std::string_view next_word(std::string_view& line) {
   return word;
 }
 
-struct Content {
-  std::map<TopicPartition, Offset> offsets;
-  TopicIds ids;  ///< of the topics that the offsets are of
-  OffsetWitnesses witnesses;
-};
-
-void read_witness_comment(std::string_view comment, OffsetWitnesses& out) {
+/// Takes a witness or a period.
+void read_comment(std::string_view comment, OffsetsFile& out) {
   const std::string topic(next_word(comment));
+  const std::string_view second = next_word(comment);
+  if (const auto period = CommitNote::parse(second).period) out.periods[topic] = period;
   std::int32_t partition = 0;
-  if (!spool::number(next_word(comment), partition)) return;
+  if (!spool::number(second, partition)) return;
   if (const std::string_view word = next_word(comment); word.starts_with(kWitnessPrefix))
-    out[{topic, PartitionId(partition)}] = word;
+    out.witnesses[{topic, PartitionId(partition)}] = word;
 }
 
-Result<Content> read_content(Fs& fs, const std::string& path) {
-  Content out;
+Result<OffsetsFile> read_content(Fs& fs, const std::string& path) {
+  OffsetsFile out;
   TRY(check_replaceable(path));
   const auto text = read_file(fs, path);
   if (!text && text.error().code == Errc::kNotFound) {
@@ -61,7 +59,7 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
     const std::size_t first = line.find_first_not_of(" \t");
     if (first == std::string_view::npos) continue;
     if (line[first] == '#') {
-      read_witness_comment(line.substr(first + 1), out.witnesses);
+      read_comment(line.substr(first + 1), out);
       const auto id = parse_topic_id_line(line);
       if (!id) continue;
       const int earlier = id_lines.try_emplace(id->first, number_of_line).first->second;
@@ -90,7 +88,7 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
   return out;
 }
 
-void leave_out_deleted(const TopicIds& there, Content& content) {
+void leave_out_deleted(const TopicIds& there, OffsetsFile& content) {
   std::erase_if(content.offsets, [&](const auto& entry) {
     const auto was = content.ids.find(entry.first.topic);
     const auto is = there.find(entry.first.topic);
@@ -118,23 +116,21 @@ std::optional<std::pair<TopicPartition, Offset>> parse_offset_line(std::string_v
   return std::pair(TopicPartition{topic, PartitionId(partition)}, Offset(offset));
 }
 
-Result<std::map<TopicPartition, Offset>> read_offsets_file(Fs& fs, const std::string& path,
-                                                           const TopicIds& ids,
-                                                           OffsetWitnesses& witnesses) {
-  TRY_ASSIGN(Content content, read_content(fs, path));
+Result<OffsetsFile> read_offsets_file(Fs& fs, const std::string& path, const TopicIds& ids) {
+  TRY_ASSIGN(OffsetsFile content, read_content(fs, path));
   leave_out_deleted(ids, content);
-  witnesses = std::move(content.witnesses);
-  return std::move(content.offsets);
+  return content;
 }
 
 Result<void> update_offsets_file(Fs& fs, const std::string& path,
                                  const std::map<TopicPartition, Offset>& changes,
-                                 const TopicIds& ids, const OffsetWitnesses& witnesses) {
-  TRY_ASSIGN(Content content, read_content(fs, path));
-  leave_out_deleted(ids, content);
+                                 const TopicIds& ids, const OffsetWitnesses& witnesses,
+                                 const std::optional<TimeRange>& period) {
+  TRY_ASSIGN(OffsetsFile content, read_offsets_file(fs, path, ids));
   for (const auto& [at, offset] : changes) {
     content.offsets[at] = offset;
     content.witnesses[at] = witnesses.at(at);
+    content.periods[at.topic] = period;
     const auto id = ids.find(at.topic);
     if (id == ids.end()) {
       content.ids.erase(at.topic);
@@ -145,9 +141,12 @@ Result<void> update_offsets_file(Fs& fs, const std::string& path,
   std::string text;
   const std::string* topic = nullptr;
   for (const auto& [at, offset] : content.offsets) {
-    const auto id = content.ids.find(at.topic);
-    if ((topic == nullptr || *topic != at.topic) && id != content.ids.end())
-      text += fmt::format("# {} {}\n", at.topic, id->second.text());
+    if (topic == nullptr || *topic != at.topic) {
+      if (const auto id = content.ids.find(at.topic); id != content.ids.end())
+        text += fmt::format("# {} {}\n", at.topic, id->second.text());
+      if (const auto& saved = content.periods[at.topic])
+        text += fmt::format("# {} {}\n", at.topic, CommitNote{.period = saved}.text());
+    }
     topic = &at.topic;
     if (const std::string& witness = content.witnesses[at]; !witness.empty())
       text += fmt::format("# {} {} {}\n", at.topic, at.partition.value(), witness);

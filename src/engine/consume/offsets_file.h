@@ -3,6 +3,7 @@
 /// the order of topics and partitions. reset-offsets --from-file reads it too. A comment `# TOPIC
 /// ID` in front of a topic says which one the offsets are of: another one may be made under its
 /// name. It may be missing, and so may a comment `# TOPIC PARTITION WITNESS` in front of an offset.
+/// A comment `# TOPIC spool.period=FROM:BEFORE` says that the topic's offsets belong to a period.
 
 #include <map>
 #include <optional>
@@ -10,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "backend/time_range.h"
 #include "backend/user_file.h"
 #include "base/result.h"
 #include "base/uuid.h"
@@ -32,15 +34,23 @@ using TopicIds = std::map<std::string, Uuid>;
 /// See Consumer::witness().
 using OffsetWitnesses = std::map<TopicPartition, std::string>;
 
-/// A missing file has none. Offsets of a topic that has another id in `ids` are left out: it was
+struct OffsetsFile {
+  std::map<TopicPartition, Offset> offsets;
+  TopicIds ids;  ///< of the topics that the offsets are of
+  OffsetWitnesses witnesses;
+  std::map<std::string, std::optional<TimeRange>> periods;  ///< by topic
+};
+
+/// A missing file is empty. Offsets of a topic that has another id in `ids` are left out: it was
 /// deleted. Errc::kInvalid names the line that does not fit.
-[[nodiscard]] Result<std::map<TopicPartition, Offset>> read_offsets_file(
-    Fs& fs, const std::string& path, const TopicIds& ids, OffsetWitnesses& witnesses);
+[[nodiscard]] Result<OffsetsFile> read_offsets_file(Fs& fs, const std::string& path,
+                                                    const TopicIds& ids);
 /// Changes these entries and leaves the others but for those that read_offsets_file() leaves out;
 /// the file is replaced as a whole, and durable on return. The caller excludes other writers.
 [[nodiscard]] Result<void> update_offsets_file(Fs& fs, const std::string& path,
                                                const std::map<TopicPartition, Offset>& changes,
                                                const TopicIds& ids,
-                                               const OffsetWitnesses& witnesses);
+                                               const OffsetWitnesses& witnesses,
+                                               const std::optional<TimeRange>& period);
 
 }  // namespace spool

@@ -42,7 +42,8 @@ bool StartRule::has_begun(const std::string& topic) const {
 bool StartRule::applies_to(const TopicPartition& at) const {
   if (!start_is_given(options_, at.partition)) return false;
   if (has_closed_range(options_, at.partition)) return true;
-  return !saved_.contains(at) && (names_partition(options_, at.partition) || !has_begun(at.topic));
+  if (saved_.contains(at)) return false;
+  return options_.period || names_partition(options_, at.partition) || !has_begun(at.topic);
 }
 
 Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOffsets& saved,
@@ -68,6 +69,26 @@ Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOf
                           offset < reader.start ? "starts" : "ends",
                           (offset < reader.start ? reader.start : end).value()),
               {how_to_move_offsets(group)});
+}
+
+Result<void> check_period(const ConsumeOptions& options, const std::string& topic,
+                          const std::optional<TimeRange>& saved) {
+  const GroupOptions& group = options.group;
+  if (saved == options.period || !options.keeps_position || group.commit == CommitRule::kNever)
+    return {};
+  const std::string_view kind = group.offsets_file ? "offsets file" : "group";
+  if (!saved)
+    return fail(Errc::kConflict,
+                fmt::format("{} has offsets in topic '{}', and a period would make it skip the "
+                            "records of other times",
+                            offsets_holder(group), topic),
+                {fmt::format("give the period a new {}", kind)});
+  return fail(Errc::kConflict,
+              fmt::format("{} belongs to a period of topic '{}', and has passed over the records "
+                          "of other times",
+                          offsets_holder(group), topic),
+              {"to continue that period, use --during " + time_range_text(*saved),
+               fmt::format("for other records, use a new {}", kind)});
 }
 
 void report_ignored_start(const GroupOptions& group, const Reporter& reporter) {

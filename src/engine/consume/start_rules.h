@@ -19,6 +19,8 @@ namespace spool {
 /// - In a topic without offsets, it applies to every partition. The topics that --include matches
 ///   count as one topic.
 /// - In other topics, it applies only to a partition without an offset that -p or `-o P=` names.
+/// - The start of a period applies to each partition without an offset, since it only saves
+/// reading.
 /// - The start of a closed range always applies, for check_closed_range().
 class StartRule {
  public:
@@ -42,6 +44,11 @@ class StartRule {
                                               const PartitionOffsets& saved,
                                               const PartitionReader& reader,
                                               const Reporter& reporter);
+
+/// Fails with Errc::kConflict unless the offsets in `topic` were committed for the period of this
+/// run, or both have none. Otherwise records would be passed over that a job still needs.
+[[nodiscard]] Result<void> check_period(const ConsumeOptions& options, const std::string& topic,
+                                        const std::optional<TimeRange>& saved);
 
 /// Tells a user at a terminal that the run continues at its offsets, despite -o or --from.
 void report_ignored_start(const GroupOptions& group, const Reporter& reporter);

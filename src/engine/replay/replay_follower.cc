@@ -86,6 +86,8 @@ Result<bool> ReplayFollower::wait(bool caught_up, WaitSet set) {
     if (tally.timed_out) return false;
     until(last_record_ms_ + *timeout_ms_);
   }
+  if (const auto& end_time = options_.read.follow_until; end_time && !sources_.is_past_end_time())
+    set.at_most(*end_time - SystemClock().now());
   if (move_groups) until(next_groups_ms_);
   if (sources_.shows_progress()) until(now_ms + kBacklogEveryMs);
   TopicFinder& finder = *sources_.from().finder;

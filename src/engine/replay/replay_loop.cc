@@ -178,8 +178,10 @@ Result<bool> ReplayLoop::follow(ReplayFollower& follower) {
     const bool caught_up = std::ranges::all_of(sources_, &ReplaySource::caught_up);
     has_polled_ = true;
     if (auto goes_on = follower.end_round(caught_up); goes_on != true) return goes_on;
+    TRY(sources_.check_end_time());
     if (std::ranges::any_of(sources_, &ReplaySource::has_news)) continue;
-    if (sources_.size() > 0 && std::ranges::all_of(sources_, &ReplaySource::finished)) break;
+    const bool awaits_topics = sources_.size() == 0 && !sources_.is_past_end_time();
+    if (!awaits_topics && std::ranges::all_of(sources_, &ReplaySource::finished)) break;
     if (auto goes_on = follower.wait(caught_up); goes_on != true) return goes_on;
   }
   return true;

@@ -102,9 +102,9 @@ class ReplaySources {
 
   /// Creates the sources and finds the start of each. The start is the position saved in the resume
   /// `file`, which may be null, or else the position that the options give. A partition that has
-  /// appeared since a replay with --follow first ran is read from its beginning.
+  /// appeared since the job first ran is read from its beginning.
   ///
-  /// Fails if the file was saved with another time range of --during. Also fails if a source has
+  /// Fails if the file was saved with another period. Also fails if a source has
   /// lost records that were copied, unless --resend-doubtful or --skip-doubtful says what to do.
   ///
   /// `numbered` says whether to set ReplaySource::number even without a file. Pass false for a
@@ -151,7 +151,10 @@ class ReplaySources {
   [[nodiscard]] Result<void> prepare_checkpoint();
 
   /// Refreshes the log start and end offsets of all sources.
-  [[nodiscard]] Result<void> load_ends();
+  [[nodiscard]] Result<void> load_ends(bool last_stable = false);
+  /// With --follow, ends each range at its last stable offset once the clock passes the end time.
+  [[nodiscard]] Result<void> check_end_time();
+  [[nodiscard]] bool is_past_end_time() const { return is_past_end_time_; }
   /// Sets SourceTopics::outdated if topics were added, deleted or restored. Call it with --follow.
   [[nodiscard]] Result<void> check_for_changes();
   /// Handles the deletion of a source topic. Fails unless the replay can go on without the topic:
@@ -176,7 +179,7 @@ class ReplaySources {
     /// ReplayTally::first_ranges.
     std::vector<ReplaySource*> pinned;
   };
-  [[nodiscard]] Result<void> pin_time_range();
+  [[nodiscard]] Result<void> pin_period();
   [[nodiscard]] Result<Starts> add_partitions();
   [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
                                               const InputProgress::Source& saved);
@@ -195,6 +198,7 @@ class ReplaySources {
   std::map<std::string, UnseenRestores> source_restores_;
   bool changed_ = false;
   bool sync_failed_ = false;
+  bool is_past_end_time_ = false;
 };
 
 /// Compares a new replay with the job whose resume file holds `saved`, to detect a duplicate job.

@@ -36,6 +36,7 @@ VerbatimRun::VerbatimRun(ReplaySources& sources, ReplayTargets& targets,
       copied_(sources.size()) {}
 
 Result<bool> VerbatimRun::run(ReplayFollower& follower) {
+  continue_earlier_copies();
   auto copied = copy_rounds(follower);
   if (!copied && copied.error().code == Errc::kDeleted)
     copied.error().hints.emplace_back(
@@ -44,6 +45,31 @@ Result<bool> VerbatimRun::run(ReplayFollower& follower) {
   const auto closed = close_transactions();
   if (copied) TRY(closed);
   return copied;
+}
+
+/// A start time applies only to the first copy of a topic. Later, each partition continues where
+/// its copy ends, although a time such as 1h has moved beyond that.
+void VerbatimRun::continue_earlier_copies() {
+  const ConsumeOptions& read = options_.read;
+  PartitionOffsets ends;
+  std::set<std::string> begun;
+  for (const ReplaySource& s : sources_) {
+    const auto& [topic, partition] = s.at();
+    const auto from = bounds_of(read, partition).from;
+    const bool has_start_time = from && from->kind == Bound::Kind::kTime;
+    if (!has_start_time || has_closed_range(read, partition) || s.resumed ||
+        from_.refused.contains(topic))
+      continue;
+    // An error is reported when the partition is copied.
+    const auto view = view_partition(store_.env(), store_.place(s.target->info(), partition));
+    const Offset end = view ? view->log_end : Offset(0);
+    if (end > Offset(0)) begun.insert(topic);
+    if (end > Offset(0) || !names_partition(read, partition)) ends[s.at()] = end;
+  }
+  for (ReplaySource& s : sources_)
+    if (ends.contains(s.at()) && begun.contains(s.at().topic))
+      s.start = s.done = s.synced =
+          std::min(s.start, std::max(ends.at(s.at()), s.fetcher->log_start));
 }
 
 /// Counts the batches copied since the last call, and polls the checkpoints. Returns false to stop.

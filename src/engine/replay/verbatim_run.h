@@ -56,6 +56,7 @@ class VerbatimRun {
     /// The copy has aborted a transaction that may be committed.
     bool outcome_unknown = false;
   };
+  void continue_earlier_copies();
   [[nodiscard]] Result<bool> copy_rounds(ReplayFollower& follower);
   [[nodiscard]] Result<bool> copy_round(bool first);
   [[nodiscard]] Result<bool> copy_source(ReplaySource& source, bool first);

@@ -71,8 +71,6 @@ def test_a_peek_selects_a_time_range_among_the_unread_records(root):
         for offset, selected in (1, ["3", "4", "5"]), (5, ["5"]), (8, []):
             run(f"reset-offsets -g g -t t --to {offset} -y")
             equal(run("consume t -g g --peek --during 2026-01-01T00:00:03Z..+3s"), selected)
-        run("consume t -g g --during 1h..", 2)
-        assert "--peek" in run.said, run.said
 
 
 def test_a_peek_at_the_wrong_group_says_so_in_a_script(root):
