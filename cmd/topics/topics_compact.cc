@@ -144,7 +144,6 @@ Result<void> Compactor::take(const TopicInfo& found) {
       TRY(add_plan(found, p));
     return {};
   }
-  warn_once_of_no_age_limit(store_, found, console());
   TRY_ASSIGN(const TopicInfo topic, prepare_upkeep(store_, found));
   Result<void> result;
   for (const PartitionId p : partitions) {

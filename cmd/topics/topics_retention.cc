@@ -77,8 +77,8 @@ Result<void> RetentionChange::load_configs(const TopicChange& change) {
 }
 
 void RetentionChange::describe_effects() {
-  const std::int64_t old_ms = age_limit(before_.config, before_.served);
-  const std::int64_t new_ms = age_limit(after_.config, after_.served);
+  const std::int64_t old_ms = age_limit(before_.config);
+  const std::int64_t new_ms = age_limit(after_.config);
   if (effects_.shortens_age)
     add_event(changes_, fmt::format("topic '{}': this shortens retention.ms from {} to {}",
                                     stored_.name, age_limit_text(old_ms), age_limit_text(new_ms)));
@@ -91,8 +91,6 @@ void RetentionChange::describe_effects() {
               fmt::format("topic '{}': compaction keeps only the latest record of each key, and no "
                           "record without a key",
                           stored_.name));
-  if (lacks_age_limit(after_) && !lacks_age_limit(before_))
-    changes_.push_back(no_age_limit_warning(stored_.name));
 }
 
 Result<void> RetentionChange::plan_partitions() {
@@ -205,7 +203,7 @@ RetentionChange::ClusterFacts RetentionChange::ask_cluster(const PerPartition<Lo
   Admin& admin = logs.at(partitions.front())->source->admin;
   // These sizes leave out the remote tier.
   if (size_limit(after_) >= 0 && !after_.config.remote_storage()) out.sizes = admin.replica_sizes();
-  const std::int64_t age = age_limit(after_.config, after_.served);
+  const std::int64_t age = age_limit(after_.config);
   const TimestampMs now = SystemClock().now();
   if (age < 0 || age > now.value()) return out;
   out.unexpired = admin.offsets_for_time(stored_, partitions, now - age);

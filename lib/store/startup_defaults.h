@@ -9,7 +9,8 @@ namespace spool {
 
 inline constexpr const char* kStartupDefaultsFile = "spool.defaults";
 
-/// Saves those of `defaults` that differ from Kafka's, and removes the file if there are none.
+/// Saves those of `defaults` that differ from the built-in ones, and removes the file if there are
+/// none.
 [[nodiscard]] Result<void> write_startup_defaults(const LogEnv& env, const TopicConfig& defaults);
 /// Empty without the file. Errc::kCorrupt, Errc::kUnsupported.
 [[nodiscard]] Result<TopicConfig> read_startup_defaults(const LogEnv& env);

@@ -30,7 +30,7 @@ constexpr std::uint32_t kPrivateDirMode = 0700;
 constexpr std::int64_t kTieredSegmentBytesMin = std::int64_t{16} << 20;
 
 /// Only what is of our catalogue expires by itself.
-LogConfig log_config(const TopicConfig& c, bool ours, bool served) {
+LogConfig log_config(const TopicConfig& c, bool ours) {
   LogConfig out;
   out.segment_bytes = c.segment_bytes();
   out.segment_ms = c.roll_ms();
@@ -49,7 +49,7 @@ LogConfig log_config(const TopicConfig& c, bool ours, bool served) {
           std::clamp(out.tier.local_bytes / 4, kTieredSegmentBytesMin, out.segment_bytes);
   }
   if (!ours || !c.deletes()) return out;
-  out.retention_ms = age_limit(c, served);
+  out.retention_ms = age_limit(c);
   out.retention_bytes = std::max<std::int64_t>(c.retention_bytes(), -1);
   out.segment_bytes = segment_bytes_for(out.segment_bytes, out.retention_bytes);
   out.segment_ms = segment_ms_for(out.segment_ms, out.retention_ms);
@@ -78,7 +78,7 @@ TopicInfo topic_info(const CatalogueEntry& e) {
 }
 
 std::int64_t segment_bytes_of(const TopicInfo& topic) {
-  return log_config(topic.config, topic.ours, topic.served).segment_bytes;
+  return log_config(topic.config, topic.ours).segment_bytes;
 }
 
 namespace {
@@ -407,7 +407,7 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
   p.topic_id = topic.id;
   p.ours = topic.ours;
   p.dense = topic.dense;
-  p.config = log_config(topic.config, topic.ours, topic.served);
+  p.config = log_config(topic.config, topic.ours);
   if (!topic.ours) return p;
   const auto now = [this, name = topic.name, id = *topic.id]() -> Result<CatalogueEntry> {
     TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
@@ -434,7 +434,7 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
       if (last->catalogue.changed(env_)) last->config.reset();
       if (!last->config) {
         TRY_ASSIGN(const CatalogueEntry entry, now());
-        last->config = log_config(entry.config, /*ours=*/true, /*served=*/false);
+        last->config = log_config(entry.config, /*ours=*/true);
       }
       return *last->config;
     };

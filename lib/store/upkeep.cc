@@ -5,9 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/shell_words.h"
 #include "io/atomic_file.h"
-#include "log/deletion/expiry.h"
 #include "log/deletion/remove_segments.h"
 #include "log/deletion/retention_check.h"
 
@@ -30,43 +28,8 @@ CompactRules compact_rules(const TopicInfo& topic) {
   return rules;
 }
 
-std::int64_t age_limit(const TopicConfig& config, bool served) {
-  return config.deletes() && (served || config.is_set("retention.ms")) ? config.retention_ms() : -1;
-}
-
-bool lacks_age_limit(const TopicInfo& topic) {
-  return topic.ours && !topic.served && !topic.config.is_set("retention.ms") &&
-         topic.config.deletes();
-}
-
-Diagnostic no_age_limit_warning(const std::string& topic, const std::string& dir) {
-  const std::string alter = "topics alter " + shell_word(topic) + " -c retention.ms=7d";
-  return {Level::kAdvice,
-          fmt::format("topic '{}' has no retention.ms, so its records expire only while a broker "
-                      "runs, by default after seven days",
-                      topic),
-          {"to set a limit (-1 for none), run: " +
-           (dir.empty() ? spool_command(alter) : spool_command_in(dir, alter))}};
-}
-
-void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic, const Reporter& reporter) {
-  if (!reporter.shows(Level::kEvent) || !lacks_age_limit(topic)) return;
-  const LogEnv& env = store.env();
-  {
-    const auto operation = env.locks.begin();
-    if (!operation) return;
-    std::string marker;
-    for (const PartitionId p : topic.partitions) {
-      const std::string dir = store.place(topic, p).dir;
-      if (env.fs.stat(join_path(dir, kWarnedFile))) return;
-      if (marker.empty() && env.fs.stat(dir)) marker = join_path(dir, kWarnedFile);
-    }
-    if (marker.empty()) return;  // the topic has no records yet
-    // A failure only repeats the warning.
-    (void)env.fs.open(marker, OpenMode::kCreate, env.file_mode);
-  }
-  const Diagnostic advice = no_age_limit_warning(topic.name, env.root);
-  reporter.event(advice.text, advice.hints);
+std::int64_t age_limit(const TopicConfig& config) {
+  return config.deletes() ? config.retention_ms() : -1;
 }
 
 bool alter_applies_size(const TopicConfig& before, const TopicConfig& after) {
@@ -86,7 +49,7 @@ bool retention_unknown(const TopicInfo& topic) {
 PartitionPlace upkeep_place(Store& store, const TopicInfo& topic, PartitionId partition) {
   PartitionPlace place = store.place(topic, partition);
   if (!topic.ours && topic.config_known && topic.config.deletes()) {
-    if (!retention_unknown(topic)) place.config.retention_ms = topic.config.retention_ms();
+    place.config.retention_ms = topic.config.retention_ms();
     place.config.retention_bytes = std::max<std::int64_t>(topic.config.retention_bytes(), -1);
   }
   return place;

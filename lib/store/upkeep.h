@@ -13,18 +13,11 @@ namespace spool {
 
 [[nodiscard]] CompactRules compact_rules(const TopicInfo& topic);
 
-/// The retention.ms that applies, or -1. Without a broker only a limit stored on the topic counts,
-/// because the broker that created the topic may have had any default.
-[[nodiscard]] std::int64_t age_limit(const TopicConfig& config, bool served);
+/// Kafka's default retention.ms, a week. spool's is -1.
+inline constexpr std::int64_t kKafkaRetentionMs = 604'800'000;
 
-/// Whether that rule takes Kafka's default of seven days from the topic.
-[[nodiscard]] bool lacks_age_limit(const TopicInfo& topic);
-/// Its command acts on `dir`, or by default where the running command does.
-[[nodiscard]] Diagnostic no_age_limit_warning(const std::string& topic,
-                                              const std::string& dir = {});
-/// Reports that advice, unless a broker runs or it was shown before. It comes up only once the
-/// topic has records, which is after a job's first run, so it is reported as an event.
-void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic, const Reporter& reporter);
+/// The retention.ms that applies, or -1.
+[[nodiscard]] std::int64_t age_limit(const TopicConfig& config);
 
 /// Without a broker, a new retention.bytes applies at once, to without_age_limit() of each
 /// partition. An age limit does not, so that a mistyped one can be undone.

@@ -9,7 +9,6 @@
 #include "backend/record_limit.h"
 #include "base/signals_blocked.h"
 #include "base/units.h"
-#include "store/upkeep.h"
 
 namespace spool::api {
 namespace {
@@ -124,8 +123,6 @@ Result<void> Writer::append(const char* topic, std::int32_t partition, const spo
     TRY(check_topic_name(topic));
     topic_name_ = topic;
     TRY_ASSIGN(topic_, producer_->open_topic(topic_name_));
-    Store& store = *backend_->store();
-    if (topic_->sent() == 0) warn_once_of_no_age_limit(store, topic_->info(), store.env().reporter);
   }
   producer_->follow_partitions();
   const auto named =

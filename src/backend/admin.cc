@@ -15,11 +15,8 @@ Result<std::optional<EffectiveConfigs>> Admin::describe_configs(TopicInfo& topic
   EffectiveConfigs out;
   for (const TopicConfigDef& def : topic_config_defs())
     out[std::string(def.name)] = {std::string(def.preset), "default"};
-  // Local commands apply only an age limit that is set on the topic, and a size limit of their own.
-  if (topic.ours && !topic.served) {
-    out["retention.ms"].value = "-1";
-    out["max.message.bytes"].value = std::to_string(kRecordBytesMax);
-  }
+  // Local commands apply a size limit of their own.
+  if (topic.ours && !topic.served) out["max.message.bytes"].value = std::to_string(kRecordBytesMax);
   for (const auto& [name, value] : topic.config.values())
     out[name] = {value, "topic"};
   return std::optional(std::move(out));

@@ -73,7 +73,7 @@ const FileKind* find_file_kind(FileKind::Scope scope, std::string_view name) {
       {"spool.times", kPartition, kSkipped, kSafe},
       {"spool.aborted", kPartition, kSkipped, kSafe},
       {"spool.due", kPartition, kSkipped, kSafe},
-      {"spool.warned", kPartition, kSkipped, kSafe},
+      {"spool.warned", kPartition, kSkipped, kSafe},  // only older releases write it
 
       // A partition after a failure.
       {"spool.cut-*", kPartition, kReported, kUnsafe, kUnread,

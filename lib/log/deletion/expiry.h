@@ -8,9 +8,6 @@
 
 namespace spool {
 
-/// An empty file in one partition of a topic: the user was told that it has no retention.ms.
-inline constexpr const char* kWarnedFile = "spool.warned";
-
 /// Whether clock skew cannot explain the timestamp: a broker accepts an hour by default.
 [[nodiscard]] inline bool is_far_future(TimestampMs timestamp, TimestampMs now) {
   return timestamp > now + std::int64_t{3600} * 1000;

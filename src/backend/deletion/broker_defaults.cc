@@ -10,7 +10,7 @@
 #include "protocol/errors.h"
 #include "protocol/messages/configs.h"
 #include "protocol/messages/metadata.h"
-#include "store/store.h"
+#include "store/upkeep.h"
 
 namespace spool {
 namespace {
@@ -75,7 +75,8 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
   // The synonyms omit the other units.
   TRY_ASSIGN(const auto brokers,
              ask_broker_configs({"log.retention.minutes", "log.retention.hours"}, call));
-  if (const auto ms = coarse_retention_ms(brokers)) out.keep("retention.ms", std::to_string(*ms));
+  out.keep("retention.ms",
+           std::to_string(coarse_retention_ms(brokers).value_or(kKafkaRetentionMs)));
   return out;
 }
 
@@ -89,8 +90,9 @@ Result<std::optional<TopicConfig>> ask_new_topic_defaults(const auto& call) {
     for (const auto& config : result.configs)
       for (const TopicConfigDef& def : topic_config_defs())
         if (def.broker_name == config.name && config.value) out.keep(def.name, *config.value);
-  if (const auto ms = coarse_retention_ms(reply); ms && !out.is_set("retention.ms"))
-    out.keep("retention.ms", std::to_string(*ms));
+  if (!out.is_set("retention.ms"))
+    out.keep("retention.ms",
+             std::to_string(coarse_retention_ms(reply).value_or(kKafkaRetentionMs)));
   return out;
 }
 

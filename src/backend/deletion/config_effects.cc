@@ -58,10 +58,10 @@ std::int64_t size_limit(const TopicInfo& topic) {
 ConfigEffects config_effects(const TopicInfo& before, const TopicInfo& after) {
   const TopicConfig& was = before.config;
   const TopicConfig& now = after.config;
-  const std::int64_t age = age_limit(now, after.served);
+  const std::int64_t age = age_limit(now);
   const std::int64_t size = size_limit(after);
   ConfigEffects out;
-  out.shortens_age = is_lower_limit(age, age_limit(was, before.served));
+  out.shortens_age = is_lower_limit(age, age_limit(was));
   out.shortens_size = is_lower_limit(size, size_limit(before));
   out.starts_compacting = now.compacts() && !was.compacts();
   out.purges_tombstones =

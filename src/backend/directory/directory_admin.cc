@@ -132,7 +132,7 @@ Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t 
     if (needs_cluster) TRY(ask(validate));
     return {};
   }
-  // A topic that is created locally keeps its records by default.
+  // A topic that is created locally does not follow a broker's log.retention.ms.
   if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
   const auto made = changes_.create(name, partitions, replicas, config);
   if (made) return {};

@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "group/offsets_ahead.h"
 #include "store/catalogue_watch.h"
-#include "store/upkeep.h"
 
 namespace spool {
 namespace {
@@ -201,7 +200,6 @@ class DirectoryProducer final : public Producer {
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
     folders_.erase(topic.name);
     TRY(check_target(topic));
-    warn_once_of_no_age_limit(store_, topic, options_.reporter);
     for (const Diagnostic& warning : offsets_ahead_of_copy(store_, topic))
       options_.reporter.report(warning);
     Batcher::Topic& batches = batcher_.add_topic(topic, topic_options(topic));

@@ -229,7 +229,7 @@ constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
     // Longer units of what topics have in milliseconds.
     {.name = "log.retention.hours",
      .type = ConfigType::kInt,
-     .preset = "168",
+     .preset = "-1",
      .use = ConfigUse::kTopic,
      .topic = "retention.ms",
      .unit = kHour,

@@ -16,16 +16,7 @@ expect_eq 'grown kept' "$(spool topics list -q | xargs)"
 [ ! -e "$D/spool.incoming" ] || fail 'spool.incoming is still there'
 [ ! -e "$D/gone-0" ] || fail 'gone-0 is still there'
 
-# spool.warned notes that the warning about a topic without an age limit was given.
-start spool serve --listen 127.0.0.1:0 --print-address >address
-eventually 30 grep -q BROKERS address
-for topic in told untold; do
-	spool produce $topic --value x -b "$(sed -n 's/^BROKERS=//p' address)"
-done
-kill "$pid"
-finish "$pid" 30
-: >"$D/told-0/spool.warned"
-run spool produce told --value y
+# spool.warned is no longer written, and is not reported as an unknown file.
+: >"$D/kept-0/spool.warned"
+run spool topics backup nightly
 expect_ok
-run spool produce untold --value y
-expect_err_has 'has no retention.ms'

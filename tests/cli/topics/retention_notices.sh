@@ -22,19 +22,15 @@ run spool produce history --value served --timestamp 1d
 expect_ok
 kill "$pid"
 finish "$pid" 30
-run spool produce history --value quiet -q
-expect_ok
-run spool produce history --value first
-expect_err_has "topic 'history' has no retention.ms"
-run spool produce history --value second
+run spool produce history --value local
 expect_ok
 spool topics compact history -q
-expect_eq 104 "$(records history)"
+expect_eq 102 "$(records history)"
 
 for age in 3d 2d 1m 3d; do
 	seq -f '%090g' 2000 | spool produce events --timestamp $age --transaction
 done
-run spool topics alter events -c retention.ms=1d -c retention.bytes=1G
+run spool topics alter events -c retention.ms=1d -c retention.bytes=1G -y
 expect_err_has 'will delete 4000 records' 'topics compact events' '-c retention.ms=-1'
 expect_eq 8000 "$(records events)" 'after alter'
 run spool topics compact events -v
@@ -44,7 +40,7 @@ expect_eq 4000 "$(records events)" 'after compact'
 
 spool produce clicks --value typo --timestamp 2099-01-01 -q
 seq 10 | spool produce clicks --timestamp 3d
-for command in 'topics alter clicks -c retention.ms=1d' 'topics compact clicks' \
+for command in 'topics alter clicks -c retention.ms=1d -y' 'topics compact clicks' \
 	'produce clicks --value late --timestamp 2d'; do
 	# shellcheck disable=SC2086  # the words of a command
 	run spool $command

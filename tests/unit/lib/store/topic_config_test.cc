@@ -206,7 +206,7 @@ TEST(TopicConfig, DefaultsAreKafkas) {
   EXPECT_EQ(config.compression_type(), std::nullopt);
   EXPECT_FALSE(config.compacts());
   EXPECT_TRUE(config.deletes());
-  EXPECT_EQ(config.retention_ms(), 604'800'000);
+  EXPECT_EQ(config.retention_ms(), -1);
   EXPECT_EQ(config.retention_bytes(), -1);
   EXPECT_EQ(config.file_delete_delay_ms(), 60'000);
   EXPECT_EQ(config.delete_retention_ms(), 86'400'000);
@@ -285,7 +285,7 @@ TEST(TopicConfig, EraseGoesBackToTheDefault) {
   EXPECT_TRUE(config.is_set("retention.ms"));
   EXPECT_TRUE(config.erase("retention.ms"));
   EXPECT_FALSE(config.erase("retention.ms"));
-  EXPECT_EQ(config.retention_ms(), 604'800'000);
+  EXPECT_EQ(config.retention_ms(), -1);
   EXPECT_EQ(config, TopicConfig());
 }
 
