@@ -1,6 +1,6 @@
 #pragma once
-/// `DIR/spool.defaults`: the defaults for retention and compaction that the last standalone broker
-/// was started with. They have no effect: a backup names them, also after that broker has stopped.
+/// `DIR/spool.defaults`: the defaults for retention and compaction that the last broker was started
+/// with. They have no effect: a backup compares and names them, also after that broker has stopped.
 
 #include "log/place.h"
 #include "store/topic_config.h"

@@ -122,11 +122,9 @@ Result<void> Broker::start() {
   TRY(listeners_->open(reactors_.front()->loop, std::bind_front(&Broker::accept, this)));
   if (cluster_) TRY(begin_cluster());
   TRY(monitor_.start());
-  if (!cluster_) {
-    const TopicConfig defaults = Settings(options_.configs, options_.node_id).topic_defaults();
-    if (const auto saved = write_startup_defaults(store_.env(), defaults); !saved)
-      log(saved.error().message());
-  }
+  const TopicConfig defaults = Settings(options_.configs, options_.node_id).topic_defaults();
+  if (const auto saved = write_startup_defaults(store_.env(), defaults); !saved)
+    log(saved.error().message());
   TRY(announce());
   for (auto& r : reactors_) {
     Reactor& reactor = *r;

@@ -32,6 +32,7 @@
 #include "store/restores.h"
 #include "store/staged_update.h"
 #include "store/tier_file.h"
+#include "store/upkeep.h"
 #include "tier/owner.h"
 
 namespace spool::backup {
@@ -88,10 +89,10 @@ class BackupUpdate {
   void note_loss(const TopicInfo& saved, const std::string& loss, std::string remedy = {});
   void follow_status_topic();
   void note_evident_losses();
+  Result<void> note_lowered_limits();
   void report_kept(const std::string& loss, std::string remedy);
   void note_lost_configs(const TopicInfo& topic);
   void report_missing_files();
-  void report_dropped(const TopicInfo& topic, const std::vector<std::string>& ranges, bool routine);
   Result<void> stage_topic(const TopicInfo& topic);
   Result<void> complete_manifest();
   Result<void> commit();
@@ -136,7 +137,7 @@ Result<void> BackupUpdate::check_owner() {
 }
 
 void BackupUpdate::keep_intact_files() {
-  for (const char* name : {"spool.configs", "spool.cluster-id", kTierFile}) {
+  for (const char* name : {kConfigsFile, "spool.cluster-id", kTierFile}) {
     const auto file = snapshot_.files.find(name);
     if (file == snapshot_.files.end() || without_checksum(file->second, name)) continue;
     Error problem{Errc::kCorrupt, 0,
@@ -286,6 +287,34 @@ void BackupUpdate::note_evident_losses() {
     if (const std::string loss = evident_loss(saved); !loss.empty()) note_loss(saved, loss);
 }
 
+/// While a topic is kept because of its broker's limits, the backup keeps the broker's earlier
+/// configs too: the next run compares with them, and a restore must not bring the mistake back.
+Result<void> BackupUpdate::note_lowered_limits() {
+  if (!previous_) return {};
+  TRY_ASSIGN(SmallFiles files, read_directory_files(backup_.env()));
+  bool keeps_configs = false;
+  for (const TopicInfo& topic : snapshot_.topics) {
+    if (!saved_topics_.contains(topic.name) || lost_topics_.contains(topic.name)) continue;
+    const TopicInfo& saved = saved_topics_.at(topic.name);
+    TopicInfo before = with_broker_limits(saved, *previous_, files);
+    // A manifest without this default is from a release whose brokers had Kafka's.
+    if (!before.config.is_set("retention.ms"))
+      before.config.keep("retention.ms", std::to_string(kKafkaRetentionMs));
+    const TopicInfo now = with_broker_limits(topic, next_, snapshot_.files);
+    const auto lowered =
+        find_lowered_limit({backup_, before, source_, now, previous_->kept.contains(topic.name)});
+    if (!lowered) continue;
+    note_loss(saved, lowered->loss, lowered->remedy);
+    keeps_configs =
+        keeps_configs || before.config != with_broker_limits(saved, next_, snapshot_.files).config;
+  }
+  if (!keeps_configs || on_loss_ == OnLoss::kFollowSource) return {};
+  next_.broker_defaults = previous_->broker_defaults;
+  snapshot_.files.erase(kConfigsFile);
+  snapshot_.files.insert(files.extract(kConfigsFile));
+  return {};
+}
+
 /// The repair of a damaged catalogue leaves each topic with unlimited retention and no other
 /// config.
 void BackupUpdate::note_lost_configs(const TopicInfo& topic) {
@@ -328,20 +357,6 @@ void BackupUpdate::report_missing_files() {
   }
 }
 
-void BackupUpdate::report_dropped(const TopicInfo& topic, const std::vector<std::string>& ranges,
-                                  bool routine) {
-  Diagnostic dropped{routine ? Level::kRoutine : Level::kEvent,
-                     fmt::format("'{}' drops offsets {}, which the source no longer has",
-                                 backup_.root(), fmt::join(ranges, ", ")),
-                     {"a trim, retention or compaction may have deleted them"}};
-  const std::int64_t limit = topic.config.retention_bytes();
-  if (is_lowered(saved_topics_.at(topic.name).config.retention_bytes(), limit)) {
-    dropped.level = Level::kWarning;
-    dropped.hints = {fmt::format("retention.bytes was lowered to {} since the last backup", limit)};
-  }
-  report_.diagnostics.push_back(std::move(dropped));
-}
-
 Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   const auto saved = saved_topics_.find(topic.name);
   const bool continues = saved != saved_topics_.end() && saved->second.id == topic.id;
@@ -349,9 +364,6 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   std::vector<std::string> dropped;
   bool routine =
       continues && saved->second.config.retention_bytes() == topic.config.retention_bytes();
-  const auto expired = continues
-                           ? lowered_retention_warning(backup_, saved->second, topic, snapshot_)
-                           : std::nullopt;
   for (const PartitionId partition : topic.partitions) {
     if (on_loss_ == OnLoss::kKeepCopy && lost_topics_.contains(topic.name) &&
         topic.name != kOffsetsTopic)
@@ -368,14 +380,6 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
     snapshot_.partitions.erase(source);  // the source can free its deleted segments
     next_.partitions[name] = std::move(staged.saved);
     report_.copied_bytes += staged.copied_bytes;
-    // A limit that cuts a segment moves the log start as a trim does, and those are not listed.
-    if (continues && staged.dropped.empty() &&
-        is_lowered(saved->second.config.retention_bytes(), topic.config.retention_bytes())) {
-      const auto before = view_partition(backup_.env(), backup_.place(saved->second, partition));
-      const auto now = view_partition(staging_->env(), place);
-      if (before && now && before->log_start < std::min(now->log_start, before->log_end))
-        staged.dropped.emplace_back(before->log_start, std::min(now->log_start, before->log_end));
-    }
     for (const auto& [from, to] : staged.dropped)
       dropped.push_back(fmt::format("{} to {} of {}", from.value(), to.value() - 1, name));
     if (!staged.dropped.empty() && staged.dropped.back().second > staged.over_size_below)
@@ -393,9 +397,12 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
               .with_hint("to see the damage, run: " +
                          spool_command("topics verify " + shell_word(topic.name))));
   }
-  if (lost_topics_.contains(topic.name)) return {};
-  if (expired) report_.diagnostics.push_back(*expired);
-  if (!dropped.empty()) report_dropped(topic, dropped, routine);
+  if (!dropped.empty() && !lost_topics_.contains(topic.name))
+    report_.diagnostics.push_back(
+        {routine ? Level::kRoutine : Level::kEvent,
+         fmt::format("'{}' drops offsets {}, which the source no longer has", backup_.root(),
+                     fmt::join(dropped, ", ")),
+         {"a trim, retention or compaction may have deleted them"}});
   return {};
 }
 
@@ -501,9 +508,10 @@ Result<Report> BackupUpdate::run(const Store::Options& options) {
   report_.diagnostics =
       note_omissions(source_.env(), snapshot_, previous_.value_or(Manifest()), next_);
   take_source_owner();
-  TRY(stage_small_files());
   follow_status_topic();
   note_evident_losses();
+  TRY(note_lowered_limits());
+  TRY(stage_small_files());
   for (const TopicInfo& topic : snapshot_.topics) {
     note_lost_configs(topic);
     TRY(stage_topic(topic));

@@ -4,7 +4,7 @@
 ///
 /// 1. No file of the previous backup changes before that commit.
 /// 2. A batch leaves the backup only if the source has it, has a log start offset beyond it, or may
-///    have compacted it. Otherwise its whole topic is kept.
+///    have compacted it, and no lowered limit deletes it. Otherwise its whole topic is kept.
 /// 3. No transaction is open in a backup, so an unchanged partition needs no markers.
 
 #include <string>
@@ -15,7 +15,8 @@
 
 namespace spool::backup {
 
-/// What becomes of a topic that the source has lost, recreated, or has an older state of.
+/// What becomes of a topic that the source has lost, recreated, has an older state of, or deletes
+/// records of by a lowered limit.
 enum class OnLoss : std::uint8_t { kKeepCopy, kFollowSource };
 
 struct Report {

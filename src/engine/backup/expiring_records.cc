@@ -4,17 +4,15 @@
 
 #include <fmt/format.h>
 
+#include "backend/deletion/config_effects.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
+#include "log/deletion/deletion.h"
 #include "log/lookup.h"
+#include "store/upkeep.h"
 
 namespace spool::backup {
 namespace {
-
-/// -1 if the topic's own config does not limit the age of records.
-std::int64_t own_retention_ms(const TopicConfig& config) {
-  return config.deletes() && config.is_set("retention.ms") ? config.retention_ms() : -1;
-}
 
 struct ExpiredRange {
   std::string partition;
@@ -22,29 +20,34 @@ struct ExpiredRange {
   Offset to;
 };
 
-/// The local offsets that are older than `limit_ms`, but not older than `earlier_limit_ms`. A log
-/// that cannot be read has none: copying it reports the damage.
-std::vector<ExpiredRange> expired_ranges(Store& store, const TopicInfo& topic,
-                                         std::int64_t earlier_limit_ms, std::int64_t limit_ms) {
-  if (!is_lowered(earlier_limit_ms, limit_ms)) return {};
-  const std::int64_t now = store.env().clock.now().value();
-  std::vector<ExpiredRange> out;
-  for (const PartitionId partition : topic.partitions) {
-    const PartitionPlace place = store.place(topic, partition);
-    auto view = view_partition(store.env(), place);
-    if (!view) continue;
-    view->remote = nullptr;
-    view->log_start = std::max(view->log_start, view->local_start);
-    const auto first_kept = [&](std::int64_t ms) {
-      if (ms < 0 || ms > now) return view->log_start;
-      return offset_for_time(store.env(), place, *view, TimestampMs(now - ms))
-          .value_or(view->log_start);
-    };
-    ExpiredRange range{place.name(), first_kept(earlier_limit_ms), first_kept(limit_ms)};
-    if (range.from < range.to) out.push_back(std::move(range));
+/// The records of a partition that the backup itself has. A log that cannot be read has none:
+/// copying it reports the damage.
+class SavedRecords {
+ public:
+  SavedRecords(Store& backup, const TopicInfo& topic, PartitionId partition)
+      : env_(backup.env()),
+        place_(backup.place(topic, partition)),
+        view_(view_partition(env_, place_).value_or(PartitionView())) {
+    view_.remote = nullptr;
+    view_.log_start = std::max(view_.log_start, view_.local_start);
   }
-  return out;
-}
+
+  /// The first offset that is within an age limit, which is -1 for none.
+  [[nodiscard]] Offset first_kept(std::int64_t ms) const {
+    const std::int64_t now = env_.clock.now().value();
+    if (ms < 0 || ms > now) return view_.log_start;
+    return offset_for_time(env_, place_, view_, TimestampMs(now - ms)).value_or(view_.log_start);
+  }
+  [[nodiscard]] std::int64_t bytes() const { return partition_bytes(env_, place_, view_); }
+  [[nodiscard]] ExpiredRange range(Offset from, Offset to) const {
+    return {place_.name(), from, std::min(to, view_.log_end)};
+  }
+
+ private:
+  const LogEnv& env_;
+  PartitionPlace place_;
+  PartitionView view_;
+};
 
 std::string describe_expired(const std::vector<ExpiredRange>& ranges) {
   const auto& [partition, from, to] = ranges.front();
@@ -54,48 +57,100 @@ std::string describe_expired(const std::vector<ExpiredRange>& ranges) {
   return out;
 }
 
-std::string retention_command(const TopicInfo& topic, std::int64_t ms) {
-  return spool_command(
-      fmt::format("topics alter {} -c retention.ms={}", shell_word(topic.name), ms));
+/// A node's own value takes precedence over that for all nodes, and follows it in the file.
+std::optional<std::string_view> dynamic_config(const SmallFiles& files, std::string_view name) {
+  std::optional<std::string_view> out;
+  if (!files.contains(kConfigsFile)) return out;
+  for (std::string_view text = files.at(kConfigsFile); !text.empty();) {
+    std::string_view line = next_line(text);
+    (void)take_field(line);
+    if (take_field(line) == name) out = line;
+  }
+  return out;
+}
+
+/// Where the source's log starts once its size limit has applied, unless that start has another
+/// cause, such as a trim.
+Offset start_by_size(const LimitComparison& c, const PartitionPlace& place,
+                     const PartitionView& view, const SavedRecords& copy, bool lowered) {
+  const LogEnv& env = c.source.env();
+  const std::int64_t bytes =
+      partition_bytes(env, place, view) + (view.remote ? view.remote->bytes() : 0);
+  if (lowered && bytes + copy.bytes() > size_limit(c.topic)) {
+    const auto plan = plan_retention(env, without_age_limit(place), RetentionReach::kCutBySize);
+    return plan ? plan->new_start : view.log_start;
+  }
+  // Steady retention leaves a log near its limit.
+  const bool is_steady = size_limit(c.saved) >= 0 && bytes >= size_limit(c.saved) / 2;
+  return c.was_kept && !is_steady ? view.log_start : Offset(0);
 }
 
 }  // namespace
 
-std::optional<Diagnostic> lowered_retention_warning(Store& backup, const TopicInfo& saved,
-                                                    const TopicInfo& topic,
-                                                    const Snapshot& source) {
-  const std::int64_t before = own_retention_ms(saved.config);
-  const std::int64_t now = own_retention_ms(topic.config);
-  const auto ranges = expired_ranges(backup, saved, before, now);
+TopicInfo with_broker_limits(TopicInfo topic, const Manifest& manifest, const SmallFiles& files) {
+  for (const char* name : {"cleanup.policy", "retention.bytes", "retention.ms"}) {
+    if (topic.config.is_set(name)) continue;
+    const std::string config(find_topic_config(name)->broker_name);
+    if (const auto dynamic = dynamic_config(files, config)) {
+      topic.config.keep(name, *dynamic);
+    } else if (manifest.broker_defaults.contains(config)) {
+      topic.config.keep(name, manifest.broker_defaults.at(config));
+    }
+  }
+  return topic;
+}
+
+std::optional<LoweredLimit> find_lowered_limit(const LimitComparison& topics) {
+  const auto& [backup, saved, source, topic, was_kept] = topics;
+  const ConfigEffects lowered = config_effects(saved, topic);
+  if (!lowered.shortens_age && !lowered.shortens_size && !was_kept) return std::nullopt;
+  std::vector<ExpiredRange> ranges;
+  bool deleted = false;
+  for (const PartitionId partition : saved.partitions) {
+    const SavedRecords copy(backup, saved, partition);
+    const PartitionPlace place = source.place(topic, partition);
+    const PartitionView view = view_partition(source.env(), place).value_or(PartitionView());
+    Offset start = start_by_size(topics, place, view, copy, lowered.shortens_size);
+    if (lowered.shortens_age) start = std::max(start, copy.first_kept(age_limit(topic.config)));
+    ExpiredRange range = copy.range(copy.first_kept(age_limit(saved.config)), start);
+    if (range.from >= range.to) continue;
+    deleted = deleted || view.log_start > range.from;
+    ranges.push_back(std::move(range));
+  }
   if (ranges.empty()) return std::nullopt;
-  const auto is_deleted = [&](const ExpiredRange& range) {
-    const auto log = source.partitions.find(range.partition);
-    return log != source.partitions.end() && !log->second.segments.empty() &&
-           log->second.segments.begin()->first > range.from;
+  std::string limits;
+  std::string undo = "topics alter " + shell_word(topic.name);
+  const auto add = [&](const char* name, std::int64_t before, std::int64_t now) {
+    limits += fmt::format("{}{}={}", limits.empty() ? "" : " and ", name, now);
+    undo += fmt::format(" -c {}={}", name, before);
   };
-  return Diagnostic{
-      Level::kWarning,
-      fmt::format("topic '{}' has a lowered retention.ms={}, so '{}' {} {}", topic.name, now,
-                  backup.root(), std::ranges::any_of(ranges, is_deleted) ? "drops" : "will drop",
-                  describe_expired(ranges)),
-      {"to keep the records that the source still has, run: " + retention_command(topic, before)}};
+  if (lowered.shortens_age) add("retention.ms", age_limit(saved.config), age_limit(topic.config));
+  if (lowered.shortens_size) add("retention.bytes", size_limit(saved), size_limit(topic));
+  const std::string offsets = describe_expired(ranges);
+  return LoweredLimit{limits.empty()
+                          ? "has lost " + offsets + " in the source"
+                          : fmt::format("has a lowered {}, which deletes {}", limits, offsets),
+                      deleted ? "" : "to keep the records, run: " + spool_command(undo)};
 }
 
 std::optional<Diagnostic> expired_records_warning(Store& backup, const Manifest& manifest,
-                                                  const TopicInfo& topic) {
-  if (!topic.config_known || !topic.config.deletes()) return std::nullopt;
-  const bool has_own = topic.config.is_set("retention.ms");
-  std::int64_t ms = topic.config.retention_ms();
-  if (const auto given = manifest.broker_defaults.find("log.retention.ms");
-      !has_own && given != manifest.broker_defaults.end())
-    (void)number(given->second, ms);
-  const auto ranges = expired_ranges(backup, topic, -1, ms);
+                                                  const SmallFiles& files, const TopicInfo& topic) {
+  const std::int64_t ms = age_limit(with_broker_limits(topic, manifest, files).config);
+  if (!topic.config_known || ms < 0) return std::nullopt;
+  std::vector<ExpiredRange> ranges;
+  for (const PartitionId partition : topic.partitions) {
+    const SavedRecords copy(backup, topic, partition);
+    ExpiredRange range = copy.range(copy.first_kept(-1), copy.first_kept(ms));
+    if (range.from < range.to) ranges.push_back(std::move(range));
+  }
   if (ranges.empty()) return std::nullopt;
   return Diagnostic{
       Level::kWarning,
       fmt::format("topic '{}' has expired records: {}retention.ms={} will delete {}", topic.name,
-                  has_own ? "" : "a broker with log.", ms, describe_expired(ranges)),
-      {"to keep them, before any producer or broker starts, run: " + retention_command(topic, -1)}};
+                  topic.config.is_set("retention.ms") ? "" : "a broker with log.", ms,
+                  describe_expired(ranges)),
+      {"to keep them, before any producer or broker starts, run: " +
+       spool_command(fmt::format("topics alter {} -c retention.ms=-1", shell_word(topic.name)))}};
 }
 
 }  // namespace spool::backup

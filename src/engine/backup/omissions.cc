@@ -36,13 +36,16 @@ void note_omitted_files(const LogEnv& source, const Snapshot& snapshot, const Ma
 
 void note_broker_defaults(const LogEnv& source, const Snapshot& snapshot, const Manifest& previous,
                           Manifest& next, std::vector<Diagnostic>& out) {
-  const auto defaults = read_startup_defaults(source);
+  auto defaults = read_startup_defaults(source);
   if (!defaults) {
     out.push_back({Level::kEvent,
                    "the broker's retention defaults are unknown: " + defaults.error().summary(),
                    {"restart the broker, or delete that file"}});
+    next.broker_defaults = previous.broker_defaults;
     return;
   }
+  // This one is listed even if it is the built-in default, which has changed between releases.
+  if (!defaults->is_set("retention.ms")) defaults->keep("retention.ms", "-1");
   const auto dynamic = snapshot.files.find("spool.configs");
   for (const auto& [name, value] : defaults->values()) {
     const std::string config(find_topic_config(name)->broker_name);
@@ -55,6 +58,7 @@ void note_broker_defaults(const LogEnv& source, const Snapshot& snapshot, const 
     };
     if (std::ranges::none_of(snapshot.topics, uses_default)) continue;
     next.broker_defaults[config] = value;
+    if (value == find_topic_config(name)->preset) continue;
     const auto known = previous.broker_defaults.find(config);
     const bool is_new = known == previous.broker_defaults.end() || known->second != value;
     out.push_back(

@@ -314,7 +314,8 @@ Result<void> Restore::describe_topics() {
     }
   describe_moments();
   for (const TopicInfo& topic : groups_.topics)
-    if (auto warning = expired_records_warning(from_, backup_.manifest, topic))
+    if (auto warning =
+            expired_records_warning(from_, backup_.manifest, backup_.snapshot.files, topic))
       report_.diagnostics.push_back(std::move(*warning));
   if (const std::size_t omitted = backup_.manifest.omitted.size(); present_.empty() && omitted > 0)
     say(Level::kWarning, fmt::format("the backup left out {} of the source's files", omitted),
@@ -322,10 +323,10 @@ Result<void> Restore::describe_topics() {
          "or the job stores its input again"});
   if (present_.empty())
     for (const auto& [name, value] : backup_.manifest.broker_defaults)
-      say(Level::kWarning,
-          fmt::format("the source's broker had {}={}; one without it may delete records", name,
-                      value),
-          {fmt::format("give 'spool serve' the option -c {}", shell_word(name + '=' + value))});
+      if (value != "-1")
+        say(Level::kWarning,
+            fmt::format("the source's broker had {}={}, which is not restored", name, value),
+            {fmt::format("give 'spool serve' the option -c {}", shell_word(name + '=' + value))});
   TRY_ASSIGN(const auto advice, advise_groups(groups_, target_.get()));
   std::ranges::copy(advice, std::back_inserter(report_.diagnostics));
   return {};
