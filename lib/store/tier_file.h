@@ -20,7 +20,7 @@ struct TierFile {
   std::string owner;
   /// Of the directory that `owner` was chosen for; a copy has another.
   std::string identity;
-  /// "TOPIC/ID" of deleted topics whose objects may still exist.
+  /// "TOPIC/ID" of deleted topics that the store does not know to be deleted.
   std::vector<std::string> deleted;
   /// From the store's marker; empty if none was recorded.
   std::string store_id = {};

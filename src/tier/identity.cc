@@ -17,13 +17,6 @@ constexpr std::size_t kStoreIdBytes = 22;
 /// How many of the most recently changed partitions are compared with the store.
 constexpr int kRecentPartitions = 3;
 
-Result<void> check_marker(const LogEnv& env, const TierFile& file, ObjectStore& store) {
-  TRY_ASSIGN(const auto id, read_store_id(env, store));
-  if (!id) return wrong_store(file, store, fmt::format("has no {}", kStoreMarker));
-  if (file.store_id.empty() || *id == file.store_id) return {};
-  return wrong_store(file, store, fmt::format("has the {} of another store", kStoreMarker));
-}
-
 /// Whether the store has ever had the upload that `key` belongs to. One lost object does not make
 /// it another store. Only lists, so that an object which cannot be read counts too.
 Result<bool> knows_upload(const LogEnv& env, ObjectStore& store, const ParsedKey& key) {
@@ -105,6 +98,13 @@ Result<std::optional<std::string>> read_store_id(const LogEnv& env, ObjectStore&
 Result<void> write_store_id(const LogEnv& env, ObjectStore& store) {
   return write_text(env, store, kStoreMarker,
                     fmt::format("{}{}\n", kStoreMarkerHead, Uuid::random().text()));
+}
+
+Result<void> check_marker(const LogEnv& env, const TierFile& file, ObjectStore& store) {
+  TRY_ASSIGN(const auto id, read_store_id(env, store));
+  if (!id) return wrong_store(file, store, fmt::format("has no {}", kStoreMarker));
+  if (file.store_id.empty() || *id == file.store_id) return {};
+  return wrong_store(file, store, fmt::format("has the {} of another store", kStoreMarker));
 }
 
 Result<void> check_store(const LogEnv& env, const TierFile& file, ObjectStore& store,

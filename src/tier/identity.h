@@ -20,6 +20,9 @@ namespace spool::tier {
 /// Gives the store a new ID.
 [[nodiscard]] Result<void> write_store_id(const LogEnv& env, ObjectStore& store);
 
+/// Errc::kUnreachable unless `store` has the ID that `file` records.
+[[nodiscard]] Result<void> check_marker(const LogEnv& env, const TierFile& file,
+                                        ObjectStore& store);
 /// Errc::kUnreachable unless `store` is the one that the directory has been offloading to. Must
 /// pass before anything is uploaded or deleted. `view` is of the partition that will change.
 [[nodiscard]] Result<void> check_store(const LogEnv& env, const TierFile& file, ObjectStore& store,

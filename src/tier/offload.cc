@@ -12,6 +12,7 @@
 #include "log/deletion/reserve.h"
 #include "log/deletion/tiered_retention.h"
 #include "log/repair_hint.h"
+#include "tier/deleted_topics.h"
 #include "tier/identity.h"
 #include "tier/layout.h"
 #include "tier/owner.h"
@@ -67,6 +68,7 @@ class Offload {
     // Damage in one segment must not keep the others from being restorable.
     if (uploaded || uploaded.error().code == Errc::kCorrupt) TRY(sync_store());
     TRY(uploaded);
+    remove_expired_topics(env_, file_, *store_);
     return next_ends_by(active);
   }
 

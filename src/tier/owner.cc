@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "log/cluster_member.h"
+#include "tier/deleted_topics.h"
 #include "tier/identity.h"
 #include "tier/layout.h"
 
@@ -118,20 +119,6 @@ Result<DirLocks::ByteLock> lock_objects(const LogEnv& env, std::string_view topi
   }
 }
 
-Result<void> purge_topic(const LogEnv& env, const TierFile& file, std::string_view topic) {
-  TRY_ASSIGN(const auto lock, lock_objects(env, topic));
-  TRY_ASSIGN(const auto store, open_object_store(file.url));
-  auto done = check_store(env, file, *store);
-  if (done)
-    done = remove_objects(env, *store, fmt::format("{}/{}/", file.owner, topic),
-                          [](const ParsedKey&) { return true; });
-  if (!done)
-    done.error().context =
-        fmt::format("topic '{}' is deleted, but its objects remain until the next offload: {}",
-                    topic.substr(0, topic.find('/')), done.error().context);
-  return done;
-}
-
 Result<void> purge_deleted(const LogEnv& env) {
   TRY_ASSIGN(const auto listed, read_tier_file(env));
   if (!listed || listed->deleted.empty()) return {};
@@ -146,7 +133,7 @@ Result<void> purge_deleted(const LogEnv& env) {
       std::erase(gone, topic_path(topic.name, topic.id));
   }
   for (const std::string& topic : gone) {
-    TRY(purge_topic(env, file, topic));
+    TRY(mark_deleted(env, file, topic));
     TRY(update_tier_file(env, [&](TierFile& now) { std::erase(now.deleted, topic); }));
   }
   return {};

@@ -1,6 +1,7 @@
 #pragma once
 /// Which part of a store belongs to a directory. A directory writes and deletes only under its
-/// owner ID, and a copy gets an ID of its own before it first does either.
+/// owner ID, and a copy gets an ID of its own before it first does either. The exception is in
+/// deleted_topics.h.
 
 #include <string>
 #include <vector>
@@ -29,10 +30,7 @@ namespace spool::tier {
 
 /// Excludes other processes from a topic's objects. `topic` is a topic_path().
 [[nodiscard]] Result<DirLocks::ByteLock> lock_objects(const LogEnv& env, std::string_view topic);
-/// Deletes the objects of a deleted topic.
-[[nodiscard]] Result<void> purge_topic(const LogEnv& env, const TierFile& file,
-                                       std::string_view topic);
-/// The same for all that a standalone directory has deleted.
+/// Calls mark_deleted() for all topics that a standalone directory has deleted.
 [[nodiscard]] Result<void> purge_deleted(const LogEnv& env);
 
 }  // namespace spool::tier

@@ -13,6 +13,7 @@
 #include "log/lookup.h"
 #include "log/segment_source.h"
 #include "record/marker.h"
+#include "tier/deleted_topics.h"
 #include "tier/identity.h"
 #include "tier/layout.h"
 #include "tier/owner.h"
@@ -29,6 +30,7 @@ struct Candidate {
   std::string owner;
   PartitionId partition;
   StoredManifest manifest;
+  bool deleted = false;  ///< by this owner
 
   /// A copy that was only opened or trimmed has nothing that its original lacks.
   [[nodiscard]] bool has_uploaded() const {
@@ -55,12 +57,15 @@ Result<Candidates> find_candidates(ObjectStore& store, const RestoreOptions& opt
                 {"name the topics"});
   };
   TRY(store.list("", visit, options.stop));
+  TRY_ASSIGN(const auto deleted, list_deleted(store, options.stop));
   Candidates out;
   for (const auto& [prefix, object] : newest) {
     const ParsedKey key = *parse_key(object.key);
     TRY_ASSIGN(StoredManifest manifest, read_stored(store, object, options.stop));
-    out[std::string(key.topic)].push_back(
-        {std::string(key.owner), key.partition, std::move(manifest)});
+    const auto covers = [&](const DeletedTopic& d) { return object.key.starts_with(d.prefix); };
+    out[std::string(key.topic)].push_back({std::string(key.owner), key.partition,
+                                           std::move(manifest),
+                                           std::ranges::any_of(deleted, covers)});
   }
   return out;
 }
@@ -70,7 +75,7 @@ Result<Candidates> find_candidates(ObjectStore& store, const RestoreOptions& opt
 RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& options) {
   const auto sort_for = [&all](const std::string& owner) {
     std::ranges::sort(all, std::greater<>(), [&owner](const Candidate& c) {
-      return std::tuple(c.owner == owner, c.has_uploaded(), c.manifest.written);
+      return std::tuple(c.owner == owner, !c.deleted, c.has_uploaded(), c.manifest.written);
     });
   };
   sort_for(options.owner);
@@ -79,7 +84,7 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
   std::set<std::string> others;
   std::map<PartitionId, RemoteLogPtr> logs;
   for (const Candidate& c : all) {
-    if (c.owner != out.owner) others.insert(c.owner);
+    if (c.owner != out.owner && !c.deleted) others.insert(c.owner);
     if (c.manifest.topic.id == out.entry.id && c.partition.value() < out.entry.partitions)
       logs.emplace(c.partition, c.manifest.log);
   }
@@ -202,6 +207,11 @@ Result<RestorePlan> plan_restore(const RestoreOptions& options) {
   for (auto& [name, candidates] : *found) {
     RestorePlan::Topic topic = choose(candidates, options);
     if (!options.owner.empty() && topic.owner != options.owner) continue;
+    if (candidates.front().deleted && options.topics.empty()) {
+      options.reporter.event(fmt::format("leaving out the deleted topic '{}'", name),
+                             {"to restore it too, name it after the URL"});
+      continue;
+    }
     missing.erase(name);
     plan.topics.push_back(std::move(topic));
   }
@@ -238,6 +248,11 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
     if (file.owner.empty()) file = {options.url, Uuid::random().text(), identity, {}};
     file.store_id = store_id.value_or("");
   }));
+  std::vector<RemoteLogPtr> manifests;
+  for (const RestorePlan::Topic& topic : plan.topics)
+    for (const RestorePlan::Partition& partition : topic.partitions)
+      manifests.push_back(partition.log);
+  TRY(cancel_deletion(env, *objects, manifests));
   for (RestorePlan::Topic& topic : plan.topics) {
     const CatalogueEntry& entry = topic.entry;
     auto info = store.find_topic(entry.name);

@@ -14,7 +14,7 @@ namespace spool::tier {
 
 struct RestoreOptions {
   std::string url;
-  std::set<std::string> topics;  ///< empty: all
+  std::set<std::string> topics;  ///< empty: all that were not deleted
   std::string owner;             ///< empty: for each topic, the one that uploaded last
   bool take_over = false;  ///< continue under the owner's ID, so that its objects can be deleted
   Reporter reporter;
@@ -36,8 +36,9 @@ struct RestorePlan {
 
 /// Only reads the store. Errc::kNotFound if it has no such topics.
 [[nodiscard]] Result<RestorePlan> plan_restore(const RestoreOptions& options);
-/// Writes nothing to the store. Running it again completes an interrupted restore. A
-/// partition that was restored before stays as it is, and `plan` then gets its manifest.
+/// Changes the store only to cancel the deletion of a topic. Running it again completes an
+/// interrupted restore. A partition that was restored before stays as it is, and `plan` then gets
+/// its manifest.
 [[nodiscard]] Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& plan);
 
 /// Replaces a damaged or missing manifest with the store's copy, or only plans that.

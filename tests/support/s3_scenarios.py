@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from s3 import SECRET_KEY
-from tiered import Directory, files_in, lines
+from tiered import Directory, all_deleted, files_in, lines
 
 LARGE_COUNT = 9000  # 9 MB, which takes two parts of a multipart upload
 LARGE = lines(0, LARGE_COUNT, 1000)
@@ -50,8 +50,9 @@ def test_round_trip(root, s3, proxy):
     restored.run("topics", "restore", bucket.url)
     assert restored.run("consume", "t", "-o", 20_000) == lines(20_000, 20_200)
     bucket.log.run("topics", "delete", "t", "-y")
-    assert bucket.keys() == ["spool.store"]
-    restored.fails(6, "is missing", "consume", "t")
+    assert all_deleted(bucket.keys())
+    restored.run("topics", "restore", bucket.url, "t")
+    assert not any(key.startswith("spool.deleted/") for key in bucket.keys())
 
 
 def killed_after(step, proxy, log, *argv):

@@ -80,6 +80,22 @@ class Directory:
         assert folders == {folder for _, _, folder in self.manifest(partition)}, keys
 
 
+def marked_deleted(keys):
+    """The prefixes of the objects of deleted topics."""
+    return [key.removeprefix("spool.deleted/").rpartition("/")[0] for key in keys if key.startswith("spool.deleted/")]
+
+
+def all_deleted(keys):
+    """Whether every object belongs to a topic that the store knows to be deleted."""
+    return all(key.startswith(("spool.store", "spool.deleted/", *marked_deleted(keys))) for key in keys)
+
+
+def end_the_week(store, days=7):
+    """Backdates the deletions in a file:// store."""
+    for marker in list(store.glob("spool.deleted/*/*/*/*")):
+        marker.rename(marker.with_name(str(int(marker.name) - days * 86_400_000)))
+
+
 def files_in(store):
     """A server may be removing empty folders meanwhile, which os.walk tolerates and rglob does not."""
     paths = (Path(folder, name) for folder, _, names in os.walk(store) for name in names)

@@ -92,6 +92,7 @@ const FileKind* find_file_kind(FileKind::Scope scope, std::string_view name) {
 
       // Tiered storage.
       {"spool.store", kObjectStore, kSkipped, kUnsafe},
+      {"spool.deleted", kObjectStore, kSkipped, kUnsafe},
       {"spool.probe-*", kObjectStore, kSkipped, kSafe},
   });
   if (!name.starts_with("spool.") || name.ends_with(".tmp")) return nullptr;

@@ -12,6 +12,7 @@
 #include "engine/backup/existing_topic.h"
 #include "engine/backup/expiring_records.h"
 #include "engine/backup/jobs.h"
+#include "engine/backup/offloaded_records.h"
 #include "engine/backup/restored_directory.h"
 #include "engine/backup/restored_groups.h"
 #include "engine/backup/staged_files.h"
@@ -95,6 +96,7 @@ class Restore {
   std::vector<TopicInfo> chosen_;
   std::vector<std::pair<TopicInfo, TopicInfo>> existing_;  ///< in the backup and in the target
   GroupRestore groups_{backup_};
+  OffloadedRecords offloaded_{backup_};
   EarlierTopics earlier_;
   std::vector<std::int64_t> offered_jobs_;
   RestoreReport report_;
@@ -124,26 +126,32 @@ void Restore::leave_out(const TopicInfo& topic, const Error& why) {
     lacks_offsets_ = true;
     error = why.at("the offsets of groups are not restored, so they may repeat all their work");
   }
-  if (why.code == Errc::kCorrupt) {
-    error.hints = {"restore it from another backup, if you have one"};
-    if (!is_state_topic(topic))
-      error.hints.push_back(
-          "to copy its intact records, with new offsets, run: " +
-          copy_command(backup_, topic.name, request_.target, topic.name, "--skip-damaged"));
-  }
+  if (why.code == Errc::kCorrupt) error.hints = {"restore it from another backup, if you have one"};
+  if ((why.code == Errc::kCorrupt || why.code == Errc::kUnreachable) && !is_state_topic(topic))
+    error.hints.push_back("to copy its intact records, with new offsets, run: " +
+                          copy_command(backup_, topic.name, request_.target, topic.name,
+                                       "--skip-damaged" + offloaded_.local_offsets(topic)));
   report_.problems.push_back(std::move(error));
 }
 
 Result<void> Restore::check_restorable(const TopicInfo& topic) {
   TRY(backup_.check_complete(topic));
-  if (!target_) return {};
   // Other failures may come from the remains of an interrupted run, which the import removes.
-  if (auto free = target_->may_create(topic.name); !free && free.error().code == Errc::kExists)
-    return free;
+  if (target_)
+    if (auto free = target_->may_create(topic.name); !free && free.error().code == Errc::kExists)
+      return free;
   if (!topic.config.uses_store()) return {};
   TRY_ASSIGN(const auto saved, read_tier_file(from_.env()));
-  TRY_ASSIGN(const auto present, read_tier_file(target_->env()));
-  if (!saved || (present ? present->url == saved->url : is_new_)) return {};
+  if (!saved) return {};
+  std::optional<TierFile> present;
+  if (target_) {
+    TRY_ASSIGN(present, read_tier_file(target_->env()));
+  }
+  if (!present && is_new_) return offloaded_.check(topic, *saved);
+  // A store keeps its ID when it is moved to another URL.
+  if (present && (present->url == saved->url ||
+                  (!saved->store_id.empty() && present->store_id == saved->store_id)))
+    return offloaded_.check(topic, *present);
   return fail(Errc::kConflict, fmt::format("it needs the remote storage '{}'", saved->url),
               {present ? "restore it into a new directory"
                        : "to set that store first, run: " +
@@ -165,6 +173,8 @@ Result<void> Restore::choose_topics() {
       if (!wanted) continue;
       if (const auto checked = check_restorable(topic); checked) {
         chosen_.push_back(topic);
+      } else if (checked.error().code == Errc::kCancelled) {
+        return checked;
       } else {
         leave_out(topic, checked.error());
       }
@@ -254,6 +264,7 @@ Result<void> Restore::stage_topics() {
   for (const TopicInfo& topic : std::exchange(chosen_, {})) {
     auto staged = stage_topic(topic);
     if (staged) {
+      TRY(offloaded_.keep(topic, *staging_, *target_));
       chosen_.push_back(topic);
       continue;
     }
@@ -300,17 +311,15 @@ Result<void> Restore::describe_topics() {
     for (const PartitionId partition : topic.partitions) {
       const PartitionPlace place = from_.place(topic, partition);
       TRY_ASSIGN(const PartitionView view, view_partition(from_.env(), place));
-      report_.partitions.push_back({topic.name, partition, view.log_start, view.log_end,
+      const Offset start = offloaded_.start(place, view);
+      report_.partitions.push_back({topic.name, partition, start, view.log_end,
                                     partition_bytes(from_.env(), place, view),
                                     backup_.manifest.moment_of(topic.name)});
-      if (view.log_start < view.local_start)
+      if (view.log_start < start)
         say(Level::kWarning,
-            fmt::format("{}: offsets {} to {} are only in the tiered store, and are lost if the "
-                        "topic was deleted",
-                        place.name(), view.log_start.value(), view.local_start.value() - 1),
-            {"if they cannot be read, run: " +
-             spool_command(fmt::format("topics trim {} -p {} -o {} -y", topic.name,
-                                       partition.value(), view.local_start.value()))});
+            fmt::format(
+                "{}: offsets {} to {} are no longer in remote storage, and cannot be restored",
+                place.name(), view.log_start.value(), start.value() - 1));
     }
   describe_moments();
   for (const TopicInfo& topic : groups_.topics)
@@ -432,7 +441,7 @@ Result<RestoreReport> restore(Store::Options options, const RestoreRequest& requ
                 fmt::format("the log directory '{}' must be outside the backup '{}'",
                             request.target, request.backup),
                 {"name the directory to restore into with -d"});
-  // Nothing here may compact, or reach a tiered store.
+  // Nothing here may compact, or download from a tiered store.
   options.compact_later = nullptr;
   options.segment_source = nullptr;
   TRY_ASSIGN(OpenedBackup backup, OpenedBackup::open(options, request.backup));

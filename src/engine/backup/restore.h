@@ -4,7 +4,7 @@
 ///
 /// 1. Nothing in the backup changes, and no topic of the target.
 /// 2. A new directory has its permissions, users and ACLs before it has a record.
-/// 3. A topic that is incomplete or damaged in the backup is left out.
+/// 3. A topic that is incomplete or damaged in the backup or in remote storage is left out.
 
 #include <set>
 #include <string>

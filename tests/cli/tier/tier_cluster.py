@@ -12,7 +12,7 @@ from harness import Client, Server, eventually, values
 from raw_requests import epoch_end, metadata
 from replica_cluster import NODES, Cluster
 from s3 import FaultProxy, Moto
-from tiered import Directory, files_in, run_tests
+from tiered import Directory, all_deleted, files_in, run_tests
 
 
 class TieredCluster(Cluster):
@@ -99,7 +99,7 @@ def test_failover_and_new_replica(root):
         cluster.node(node).run("topics", "verify", "t")
     cluster.check(8)
     cluster.node(1).run("topics", "delete", "t", "-y")
-    assert list(files_in(store)) == ["spool.store"]
+    assert all_deleted(files_in(store))
     cluster.stop_all()
 
 

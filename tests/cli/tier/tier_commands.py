@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 
 import search_path  # noqa: F401
-from tiered import TIERED, Directory, files_in, lines, run_tests, until
+from tiered import TIERED, Directory, all_deleted, end_the_week, files_in, lines, marked_deleted, run_tests, until
 
 
 def offloaded(root, *configs):
@@ -116,7 +116,9 @@ def test_retention_trim_and_delete(root):
     assert log.run("consume", "t") == "" and log.describe()["start_offset"] == 310
     log.check_objects(own())
     log.run("topics", "delete", "t", "-y")
-    assert own() == ["spool.store"] and all(path.exists() for path in strangers)
+    end_the_week(root / "store")
+    log.create(f"file://{root}/store").add_segments(0, 1).check_objects(own())
+    assert all(path.exists() for path in strangers)
 
 
 def test_local_retention_by_time(root):
@@ -191,7 +193,7 @@ def test_store_down(root):
     log.fails(7, "objects remain", "topics", "delete", "t", "-y")
     (root / "unmounted").rename(root / "store")
     log.run("topics", "offload")
-    assert list(files_in(root / "store")) == ["spool.store"]
+    assert all_deleted(files_in(root / "store"))
 
 
 def test_damaged_objects(root):
@@ -256,7 +258,7 @@ def test_restore(root):
     original.run("topics", "restore", url, "--owner", plan[0]["owner"], "--take-over")
     assert original.run("consume", "t", "-p", 0) == lines(10, 300)
     original.run("topics", "delete", "t", "-y")
-    assert not any(key.startswith(plan[0]["owner"]) for key in files_in(root / "store"))
+    assert [prefix.partition("/")[0] for prefix in marked_deleted(files_in(root / "store"))] == [plan[0]["owner"]]
     original.run("topics", "create", "t")
     original.fails(4, "already exists", "topics", "restore", url)
 
@@ -296,7 +298,11 @@ def test_copies_leave_the_original_alone(root):
         assert copy.run("consume", "t", "-n", 1) == "599\n"
         assert before.items() <= files_in(root / "store").items()
         copy.run("topics", "delete", "t", "-y")
-    assert files_in(root / "store") == before and log.run("consume", "t") == lines(0, 310)
+    end_the_week(root / "store")
+    copy.run("topics", "create", "u", *TIERED)
+    copy.add_segments(0, 1, topic="u")
+    assert {key: data for key, data in files_in(root / "store").items() if "/u/" not in key} == before
+    assert log.run("consume", "t") == lines(0, 310)
 
 
 def test_old_backup_in_the_same_directory(root):

@@ -8,7 +8,7 @@ import search_path  # noqa: F401
 from harness import Server
 from s3 import FaultProxy, Moto
 from s3_scenarios import Bucket
-from tiered import TIERED, Directory, files_in, lines, run_tests, until
+from tiered import TIERED, Directory, all_deleted, files_in, lines, run_tests, until
 
 WRONG = "AWS_ENDPOINT_URL or AWS_PROFILE may point to another server"
 
@@ -48,7 +48,7 @@ def test_server_without_the_store(root, s3, proxy):
     assert bucket.log.local_segments() == [100, 200]
     other.refuses("objects remain", "topics", "delete", "t", "-y")
     bucket.log.run("topics", "offload")
-    assert bucket.keys() == ["spool.store"]
+    assert all_deleted(bucket.keys())
 
 
 def test_another_store_before_the_first_upload(root, s3, proxy):

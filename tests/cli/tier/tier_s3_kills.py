@@ -8,7 +8,7 @@ import search_path  # noqa: F401
 import s3_scenarios
 from s3 import FaultProxy, Moto
 from s3_scenarios import Bucket, killed_after
-from tiered import Directory, lines, run_tests
+from tiered import Directory, all_deleted, lines, run_tests
 
 test_killed_during_upload = s3_scenarios.test_killed_during_upload
 
@@ -26,9 +26,9 @@ def test_killed_during_deletion(root, s3, proxy):
             if rest:
                 bucket.check(rest)
             else:
-                assert bucket.keys() == ["spool.store"]
+                assert all_deleted(bucket.keys())
             if not killed:
-                assert step > 3
+                assert step > 2
                 break
 
 

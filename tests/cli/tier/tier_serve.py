@@ -12,7 +12,7 @@ from harness import Client, Server, batch, string, values
 from raw_producer import Producer
 from raw_requests import epoch_end
 from s3 import FaultProxy, Moto
-from tiered import SPOOL, TIERED, Directory, files_in, lines, run_tests, until
+from tiered import SPOOL, TIERED, Directory, all_deleted, files_in, lines, run_tests, until
 
 OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, REPLICA_NOT_AVAILABLE, INVALID_REQUEST, KAFKA_STORAGE_ERROR = 1, 2, 9, 42, 56
 EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -2, -4, -5
@@ -52,7 +52,7 @@ def test_clients_see_one_log(root):
     assert values(Client(server).fetch("t", 150, wait_ms=60_000)[2])[0][0] == 100
     log.check_objects(files_in(root / "store"))
     log.run("topics", "delete", "t", "-y")
-    assert list(files_in(root / "store")) == ["spool.store"]
+    assert all_deleted(files_in(root / "store"))
     stop(server)
 
 
