@@ -120,6 +120,7 @@ Result<void> Broker::start() {
     reactors_.push_back(std::make_unique<Reactor>());
   TRY(begin_coordinators());
   TRY(listeners_->open(reactors_.front()->loop, std::bind_front(&Broker::accept, this)));
+  TRY(security_->record_protection());
   if (cluster_) TRY(begin_cluster());
   TRY(monitor_.start());
   const TopicConfig defaults = Settings(options_.configs, options_.node_id).topic_defaults();

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "broker/replication/cluster_node.h"
+#include "broker/security/security_service.h"
 #include "net/tls_server.h"
 #include "replication/peer/dial.h"
 #include "replication/peer/tls.h"
@@ -64,9 +65,8 @@ void Listeners::warn_if_exposed(const security::ListenerConfig& listener) const 
                     "spool-security(7)",
                     listener.name, net::format_address(listener.address), risk));
   };
-  if (!listener.uses_sasl() &&
-      (!listener.tls || listener.tls->client_auth != net::ClientAuth::kRequired))
-    warn(broker_.options().security.authorizer
+  if (!listener.authenticates())
+    warn(broker_.security().enforces_acls()
              ? "accepts unauthenticated clients as User:ANONYMOUS"
              : "accepts unauthenticated clients, who can read and delete all data");
   if (!listener.tls &&

@@ -36,6 +36,9 @@ struct ListenerConfig {
   std::int64_t login_timeout_ms = 30'000;  ///< for the TLS handshake and SASL together
 
   [[nodiscard]] bool uses_sasl() const { return !mechanisms.empty(); }
+  [[nodiscard]] bool authenticates() const {
+    return uses_sasl() || (tls && tls->client_auth == net::ClientAuth::kRequired);
+  }
   [[nodiscard]] bool secured() const { return tls || uses_sasl(); }
   [[nodiscard]] const char* protocol() const {
     if (uses_sasl()) return tls ? "SASL_SSL" : "SASL_PLAINTEXT";
@@ -44,7 +47,9 @@ struct ListenerConfig {
 };
 
 struct SecurityConfig {
-  bool authorizer = false;                              ///< whether ACLs are enforced
+  /// Whether the options turn it on. Stored ACLs can too; SecurityService::enforces_acls() tells.
+  bool authorizer = false;
+  bool authorizer_named = false;  ///< authorizer.class.name is set, to a class or to nothing
   std::set<std::string, std::less<>> super_users = {};  ///< such as "User:admin"
   bool allow_everyone_if_no_acl = false;
   /// The listener and security configs that were set, for DescribeConfigs. Secrets are empty.

@@ -147,6 +147,11 @@ class SecurityReader {
       return asks_for_security(listener.name);
     });
   }
+  [[nodiscard]] bool has_ssl_controller() const {
+    return std::ranges::any_of(controllers_, [this](const std::string& listener) {
+      return protocol_of(listener) == "SSL";
+    });
+  }
   [[nodiscard]] bool several_names() const {
     return std::ranges::any_of(out_.listeners, [this](const ListenerConfig& listener) {
       return listener.name != out_.listeners.front().name;
@@ -353,15 +358,7 @@ class SecurityReader {
       return bad_property(*authorizer,
                           "cannot be empty with --sasl or --tls-client-ca, which enforce ACLs");
     config.authorizer = implied || (authorizer != nullptr && !authorizer->value.empty());
-    if (!config.authorizer) {
-      for (const char* const name : {"super.users", "allow.everyone.if.no.acl.found"})
-        if (const Property* const idle = find(name))
-          out_.warnings.push_back(
-              fmt::format("{}{} has no effect without authorizer.class.name: "
-                          "every client has full access",
-                          idle->where, name));
-      return {};
-    }
+    config.authorizer_named = authorizer != nullptr;
     config.allow_everyone_if_no_acl = upper_case(text("allow.everyone.if.no.acl.found")) == "TRUE";
     if (const Property* const users = find("super.users"))
       for (const std::string_view user : split_config(users->value, ';')) {
@@ -391,6 +388,11 @@ class SecurityReader {
       if ((tls || sasl) && !any_secured() && out_.secures_peers.empty())
         return bad_property(
             *property, "no listener uses TLS or SASL; set listeners, or use --tls-cert or --sasl");
+      if (name == "ssl.client.auth" && upper_case(property->value) != "NONE" &&
+          !flags_.tls_client_ca && !has_ssl_controller())
+        return bad_property(
+            *property,
+            "applies to no listener; a SASL_SSL listener needs listener.name.NAME.ssl.client.auth");
     } else if (!controllers_.contains(prefix)) {
       const ListenerConfig* const listener = named(prefix);
       if (listener == nullptr)
@@ -421,8 +423,6 @@ class SecurityReader {
       if (listener.advertised)
         append(configs["advertised.listeners"], listener.name, *listener.advertised);
     }
-    if (out_.config.authorizer)
-      configs["authorizer.class.name"] = parse_config_name("authorizer.class.name").def->choices;
     if (flags_.tls_cert) configs["ssl.keystore.location"] = *flags_.tls_cert;
     if (flags_.tls_client_ca) {
       configs["ssl.truststore.location"] = *flags_.tls_client_ca;

@@ -19,6 +19,7 @@ const FileKind* find_file_kind(FileKind::Scope scope, std::string_view name) {
       {"spool.tier", kDirectory, kCopied, kUnsafe, kOptional},
       {"spool.security", kDirectory, kCopied, kUnsafe, kRequired},
       {"spool.secured", kDirectory, kCopied, kUnsafe, kOptional},
+      {"spool.protection", kDirectory, kCopied, kUnsafe, kOptional},
       {"spool.defaults", kDirectory, kSkipped, kSafe, kOptional},
       // A directory that lacks it issues IDs above all earlier ones, also above those that the
       // source of a backup has issued since.

@@ -90,7 +90,7 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
     const auto offline = [&]() -> Result<void> {
       TRY(write({.create_acls = list}));
       env_.reporter.routine(
-          "the broker will enforce ACLs only if it is started with --sasl, --tls-client-ca or "
+          "the broker will enforce ACLs only if every listener authenticates, or with "
           "authorizer.class.name");
       return {};
     };

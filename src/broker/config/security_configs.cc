@@ -11,7 +11,7 @@
 namespace spool::broker {
 
 std::vector<kafka::DescribeConfigsResponse::Config> describe_security_configs(
-    const security::SecurityConfig& config, bool synonyms, bool documentation) {
+    const security::SecurityConfig& config, bool authorizer, bool synonyms, bool documentation) {
   std::vector<kafka::DescribeConfigsResponse::Config> out;
   const auto add = [&](std::string_view name, const security::ConfigDef& def) {
     auto& row = out.emplace_back();
@@ -26,7 +26,11 @@ std::vector<kafka::DescribeConfigsResponse::Config> describe_security_configs(
             {synonym, row.is_sensitive ? std::nullopt : std::optional<std::string_view>(at->second),
              static_cast<std::int8_t>(ConfigSource::kStart)});
     };
-    add_synonym(name);
+    if (name == "authorizer.class.name" && authorizer) {
+      row.synonyms.push_back({name, def.choices, static_cast<std::int8_t>(ConfigSource::kStart)});
+    } else {
+      add_synonym(name);
+    }
     if (name != def.name) add_synonym(def.name);
     constexpr auto kPreset = static_cast<std::int8_t>(ConfigSource::kDefault);
     if (def.preset.data() != nullptr) row.synonyms.push_back({def.name, def.preset, kPreset});

@@ -13,7 +13,7 @@ namespace spool::broker {
 /// Every supported config, and those set for a single listener. Secrets have no value. The result
 /// borrows from `config`.
 [[nodiscard]] std::vector<kafka::DescribeConfigsResponse::Config> describe_security_configs(
-    const security::SecurityConfig& config, bool synonyms, bool documentation);
+    const security::SecurityConfig& config, bool authorizer, bool synonyms, bool documentation);
 
 /// Kafka rereads a listener's keystore or truststore when its location is set to the current path.
 /// Returns the listener that setting `name` to `value` reloads, or an empty string if `name` is not

@@ -14,6 +14,7 @@
 #include "broker/listeners.h"
 #include "broker/replication/replica_status.h"
 #include "broker/security/access.h"
+#include "broker/security/security_service.h"
 #include "broker/tier/tier_service.h"
 
 namespace spool::broker {
@@ -389,7 +390,8 @@ class Description {
       if (!said.empty()) value = said.front().value;
       add(def.name, def.type, value, !def.dynamic, said, out);
     }
-    for (Described& row : describe_security_configs(broker_.options().security, synonyms_, texts_))
+    for (Described& row : describe_security_configs(
+             broker_.options().security, broker_.security().enforces_acls(), synonyms_, texts_))
       if (wanted(row.name)) out.push_back(std::move(row));
   }
 

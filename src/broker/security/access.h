@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/context.h"
+#include "broker/security/security_service.h"
 #include "protocol/errors.h"
 #include "security/acl.h"
 
@@ -44,7 +45,7 @@ inline constexpr std::string_view kDeniedMessage = "authorization failed";
 
 /// False without an authorizer and on spool.sock; every check below then passes.
 [[nodiscard]] inline bool acls_apply(const Context& context) {
-  return context.broker.options().security.authorizer && !context.identity->trusted;
+  return context.broker.security().enforces_acls() && !context.identity->trusted;
 }
 
 /// Neither logs nor counts: for filtering a listing, and for a right that has an alternative.

@@ -20,8 +20,7 @@ constexpr std::size_t kDeletedAclBytesMax = std::size_t{64} << 20;
 
 /// Local commands may prepare ACLs before the authorizer is turned on: a cluster has no other way.
 bool acl_apis_enabled(const Context& context) {
-  return context.broker.options().security.authorizer ||
-         context.broker.is_local(*context.connection);
+  return context.broker.security().enforces_acls() || context.broker.is_local(*context.connection);
 }
 
 std::int8_t acl_code(auto enumerator) {

@@ -1,11 +1,13 @@
 #include "broker/security/security_service.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/replicated_security.h"
 #include "security/acl_index.h"
+#include "security/protection.h"
 #include "security/state_file.h"
 
 namespace spool::broker {
@@ -23,7 +25,38 @@ Result<void> SecurityService::load() {
   const LogEnv& env = broker_.store().env();
   TRY_ASSIGN(security::State stored, security::read_state(env));
   if (!stored.secret().empty()) security::mark_secured(env);
+  const security::SecurityConfig& config = broker_.options().security;
+  const bool follows_acls =
+      !config.authorizer && !config.authorizer_named && all_listeners_authenticate();
+  enforces_acls_ = config.authorizer || (follows_acls && !stored.acls().empty());
+  if (!config.authorizer_named)
+    TRY(security::check_protection(env, {enforces_acls_, all_listeners_authenticate()}));
+  if (!enforces_acls_ && !config.super_users.empty())
+    return fail(
+        Errc::kUsage,
+        "broker config 'super.users' needs an authorizer: every client would have full access",
+        {"give --sasl or --tls-client-ca, or set authorizer.class.name"});
+  if (!enforces_acls_ && config.configs.contains("allow.everyone.if.no.acl.found"))
+    broker_.log(
+        "allow.everyone.if.no.acl.found has no effect without authorizer.class.name: every client "
+        "has full access");
   publish(std::make_shared<const security::State>(std::move(stored)));
+  awaits_acls_ = follows_acls && !enforces_acls_ && broker_.cluster() != nullptr;
+  if (awaits_acls_) enforces_acls_ = true;
+  return {};
+}
+
+bool SecurityService::all_listeners_authenticate() const {
+  const auto& all = broker_.options().listeners;
+  return !all.empty() && std::ranges::all_of(all, &security::ListenerConfig::authenticates);
+}
+
+Result<void> SecurityService::record_protection() {
+  auto done = security::record_protection(
+      broker_.store().env(), {enforces_acls_ && !awaits_acls_, all_listeners_authenticate()});
+  if (done || done.error().code != Errc::kNoSpace) return done;
+  // Clients may delete what fills the disk.
+  broker_.log(done.error().message());
   return {};
 }
 
@@ -37,8 +70,11 @@ security::StatePtr SecurityService::last_state() const {
 }
 
 void SecurityService::publish(security::StatePtr state) {
-  if (!broker_.options().security.authorizer && !state->acls().empty() &&
-      last_state()->acls().empty())
+  if (awaits_acls_.exchange(false)) {
+    enforces_acls_ = !state->acls().empty();
+    if (const auto done = record_protection(); !done) broker_.log(done.error().message());
+  }
+  if (!enforces_acls_ && !state->acls().empty() && last_state()->acls().empty())
     broker_.log(
         "ACLs are stored but not enforced, because this broker has no authorizer; start it with "
         "--sasl or --tls-client-ca, or set authorizer.class.name");
@@ -49,8 +85,7 @@ void SecurityService::publish(security::StatePtr state) {
 }
 
 bool SecurityService::unrestricted(std::string_view principal) const {
-  const security::SecurityConfig& config = broker_.options().security;
-  return !config.authorizer || config.super_users.contains(principal);
+  return !enforces_acls_ || broker_.options().security.super_users.contains(principal);
 }
 
 bool SecurityService::authorize(std::string_view principal, std::string_view host,

@@ -22,8 +22,14 @@ class SecurityService {
  public:
   explicit SecurityService(Broker& broker) : broker_(broker) {}
 
-  /// Reads `spool.security`. Called once the broker owns the directory, before it listens.
+  /// Reads `spool.security`, and refuses a broker that is less protected than the last one. Called
+  /// once the broker owns the directory, before it listens.
   [[nodiscard]] Result<void> load();
+  /// Called once the listeners are open, so that a start that fails leaves no record.
+  [[nodiscard]] Result<void> record_protection();
+
+  /// Whether the broker has an authorizer. Lock-free.
+  [[nodiscard]] bool enforces_acls() const { return enforces_acls_; }
 
   /// False on a cluster node whose state may be stale: it has not caught up, or is cut off. Logins
   /// and requests that need authorization must then wait or be disconnected, because clients treat
@@ -66,9 +72,13 @@ class SecurityService {
   [[nodiscard]] security::QuotaMeters& quota_meters() { return *quota_meters_; }
 
  private:
+  [[nodiscard]] bool all_listeners_authenticate() const;
   [[nodiscard]] bool unrestricted(std::string_view principal) const;
 
   Broker& broker_;
+  std::atomic<bool> enforces_acls_{false};
+  /// A new node learns only from its cluster whether ACLs are stored, and assumes so until then.
+  std::atomic<bool> awaits_acls_{false};
   std::mutex change_mutex_;   ///< serializes change()
   mutable std::mutex mutex_;  ///< guards state_
   security::StatePtr state_ = std::make_shared<const security::State>();

@@ -167,7 +167,7 @@ bool Session::admits_request() {
   if (expires_ms_ && connection_->loop().now_ms() > *expires_ms_) {
     disconnect(fmt::format("the session of user '{}' expired; see connections.max.reauth.ms",
                            logged_name(identity_->user())));
-  } else if (!trusted_ && broker_.options().security.authorizer && !broker_.security().ready()) {
+  } else if (!trusted_ && broker_.security().enforces_acls() && !broker_.security().ready()) {
     disconnect(kSecurityNotReady);
   }
   return phase_ == Phase::kRequests;

@@ -26,6 +26,7 @@
 #include "log/cluster_member.h"
 #include "log/deletion/remove_segments.h"
 #include "log/lookup.h"
+#include "security/protection.h"
 #include "store/internal_topics.h"
 #include "store/job_records.h"
 #include "store/log_dir.h"
@@ -137,7 +138,8 @@ Result<void> BackupUpdate::check_owner() {
 }
 
 void BackupUpdate::keep_intact_files() {
-  for (const char* name : {kConfigsFile, "spool.cluster-id", kTierFile}) {
+  for (const char* name :
+       {kConfigsFile, "spool.cluster-id", kTierFile, security::kProtectionFile}) {
     const auto file = snapshot_.files.find(name);
     if (file == snapshot_.files.end() || without_checksum(file->second, name)) continue;
     Error problem{Errc::kCorrupt, 0,
@@ -153,9 +155,11 @@ void BackupUpdate::keep_intact_files() {
 
 /// After a restore into a directory that had topics, only the backup has the users and ACLs.
 Result<void> BackupUpdate::keep_security() {
-  if (on_loss_ == OnLoss::kFollowSource || snapshot_.files.contains(kSecurityFile)) return {};
+  if (on_loss_ == OnLoss::kFollowSource) return {};
   TRY_ASSIGN(SmallFiles saved, read_directory_files(backup_.env()));
-  if (!saved.contains(kSecurityFile)) return {};
+  // No broker removes this file, so the source has lost it if only the backup has one.
+  snapshot_.files.insert(saved.extract(security::kProtectionFile));
+  if (snapshot_.files.contains(kSecurityFile) || !saved.contains(kSecurityFile)) return {};
   for (const char* name : {kSecurityFile, "spool.secured"})
     snapshot_.files.insert(saved.extract(name));
   report_kept("the source has lost its users and ACLs",

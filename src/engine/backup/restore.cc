@@ -22,6 +22,7 @@
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
 #include "log/lookup.h"
+#include "security/protection.h"
 #include "security/state_file.h"
 #include "store/import_topics.h"
 #include "store/internal_topics.h"
@@ -113,7 +114,8 @@ Result<void> Restore::look_at_target() {
     TRY_ASSIGN(is_new_, is_new_directory(*target_));
   }
   if (!is_new_) return {};
-  for (const char* name : {security::kSecurityFile, "spool.configs", "spool.cluster-id", kTierFile})
+  for (const char* name : {security::kSecurityFile, security::kProtectionFile, kConfigsFile,
+                           "spool.cluster-id", kTierFile})
     if (const auto checked = backup_.check_file(name); !checked)
       return fail(checked.error().with_hint(
           "to restore only topics, without users, ACLs and settings, create any topic first"));
@@ -233,6 +235,7 @@ Result<void> Restore::open_staging() {
                               : Store::open_for_writing(options_, request_.target, /*make=*/false));
   const LogEnv& env = target_->env();
   TRY(env.locks.begin());  // fails if a broker has the target
+  TRY(restore_protection(backup_, env));
   TRY_ASSIGN(staging_lock_, env.locks.lock_byte("backup"));
   const std::string root = join_path(env.root, kStagingFolder);
   TRY(remove_recursively(fs, root));

@@ -13,6 +13,7 @@
 #include "engine/backup/owners.h"
 #include "io/atomic_file.h"
 #include "log/checkpoint.h"
+#include "security/protection.h"
 #include "security/state_file.h"
 
 namespace spool::backup {
@@ -75,6 +76,15 @@ Result<std::unique_ptr<Store>> set_up_directory(const Store::Options& options,
   TRY(restore_group_histories(backup.store->env(), backup.manifest, env));
   if (takes_owners) TRY(copy_entry_owners(env.fs, from, dir));
   return target;
+}
+
+Result<void> restore_protection(const OpenedBackup& backup, const LogEnv& target) {
+  const auto saved = backup.snapshot.files.find(security::kProtectionFile);
+  const std::string path = join_path(target.root, security::kProtectionFile);
+  if (saved == backup.snapshot.files.end() || target.fs.stat(path)) return {};
+  TRY_ASSIGN(const auto operation, target.locks.begin());
+  TRY_ASSIGN(const auto lock, target.locks.lock_byte("security"));
+  return replace_file(target.fs, path, saved->second, target.file_mode, Durability::kNamed);
 }
 
 std::string restore_security_hint(const std::string& backup, const std::string& dir) {

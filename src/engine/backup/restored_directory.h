@@ -16,6 +16,9 @@ namespace spool::backup {
                                                               const OpenedBackup& backup,
                                                               const std::string& dir);
 
+/// A directory that was never secured gets the backup's record of that, whether or not it is new.
+[[nodiscard]] Result<void> restore_protection(const OpenedBackup& backup, const LogEnv& target);
+
 /// For a directory without any users or ACLs.
 [[nodiscard]] std::string restore_security_hint(const std::string& backup, const std::string& dir);
 

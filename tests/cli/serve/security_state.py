@@ -36,7 +36,7 @@ def test_changes(directory):
         with urllib.request.urlopen(f"http://{metrics}/metrics", timeout=TIMEOUT) as page:
             text = page.read().decode()
         assert "_failed_authentication_total 1\n" in text and "spool_authorization_denied_total 1\n" in text, text
-    with Broker(directory, "--listen", "127.0.0.1:0") as broker:
+    with Broker(directory, "--listen", "127.0.0.1:0", "-c", "authorizer.class.name=") as broker:
         assert "not enforced" in broker.log()
 
 
