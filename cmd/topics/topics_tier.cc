@@ -10,6 +10,7 @@
 #include "cli/console.h"
 #include "cli/progress.h"
 #include "log/cluster_member.h"
+#include "store/new_directory.h"
 #include "tier/object_store.h"
 #include "tier/owner.h"
 #include "tier/restore.h"
@@ -120,6 +121,8 @@ Result<int> topics_restore_store(TopicsCall& call) {
   TRY_ASSIGN(options.url, tier::normalize_store_url(call.words.front()));
   TRY_ASSIGN(tier::RestorePlan plan, tier::plan_restore(options));
   if (!call.args.has("dry-run")) {
+    TRY(make_dirs_for_copy(engine.fs, call.engine.dir, engine.home,
+                           tier::store_directory(options.url)));
     TRY(call.open(Intent::kCreate));
     TRY(tier::restore(*call.backend->store(), options, plan));
   }

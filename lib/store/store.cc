@@ -18,6 +18,7 @@
 #include "store/gaps.h"
 #include "store/internal_topics.h"
 #include "store/log_dir.h"
+#include "store/new_directory.h"
 #include "store/staged_update.h"
 #include "store/upkeep.h"
 
@@ -26,7 +27,6 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kTopicNameMax = 249;
-constexpr std::uint32_t kPrivateDirMode = 0700;
 constexpr std::int64_t kTieredSegmentBytesMin = std::int64_t{16} << 20;
 
 /// Only what is of our catalogue expires by itself.
@@ -94,19 +94,6 @@ bool split_folder(std::string_view folder, std::string& topic, std::int32_t& par
   if (digits.size() > 1 && digits.front() == '0') return false;
   topic = folder.substr(0, dash);
   return check_topic_name(topic).has_value();
-}
-
-/// Makes a directory and its missing parents, and syncs what names them.
-Result<void> make_dirs(Fs& fs, const std::string& path, const std::string& home) {
-  const std::string parent = parent_path(path);
-  if (auto there = fs.stat(parent); !there) {
-    if (there.error().code != Errc::kNotFound) return fail(there.error());
-    TRY(make_dirs(fs, parent, home));
-  }
-  const bool is_private = !home.empty() && (path + "/").starts_with(home + "/");
-  auto made = fs.make_dir(path, is_private ? kPrivateDirMode : 0);
-  if (!made && made.error().code != Errc::kExists) return made;
-  return fs.sync_dir(parent);
 }
 
 /// Whoever made the directory may have died before its name was on disk. As long as nobody has

@@ -59,10 +59,14 @@ Result<std::string> normalize_store_url(std::string_view url) {
   return std::string(url);
 }
 
+std::optional<std::string> store_directory(const std::string& url) {
+  if (!url.starts_with(kFileScheme)) return std::nullopt;
+  return url.substr(kFileScheme.size());
+}
+
 Result<std::unique_ptr<ObjectStore>> open_object_store(const std::string& url) {
   TRY_ASSIGN(const std::string checked, normalize_store_url(url));
-  if (checked.starts_with(kFileScheme))
-    return make_file_store(log_dir_fs(), checked.substr(kFileScheme.size()));
+  if (const auto path = store_directory(checked)) return make_file_store(log_dir_fs(), *path);
   const auto [bucket, prefix] = split_s3_url(checked);
   return make_s3_store(bucket, prefix);
 }

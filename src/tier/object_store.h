@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -64,6 +65,9 @@ class ObjectStore {
 /// Checks `s3://BUCKET[/PREFIX]` or `file:///PATH` and removes trailing slashes. The result has no
 /// control characters. Errc::kUsage.
 [[nodiscard]] Result<std::string> normalize_store_url(std::string_view url);
+
+/// The path of a normalized `file://` URL; nullopt for any other.
+[[nodiscard]] std::optional<std::string> store_directory(const std::string& url);
 
 /// Takes a normalized URL. Sends no request and loads no library yet.
 [[nodiscard]] Result<std::unique_ptr<ObjectStore>> open_object_store(const std::string& url);

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "log/cluster_member.h"
+#include "store/new_directory.h"
 #include "tier/deleted_topics.h"
 #include "tier/identity.h"
 #include "tier/layout.h"
@@ -73,6 +74,9 @@ Result<std::string> prepare_store(const LogEnv& env, const std::string& url,
                               store->endpoint(),
                     read.error().message()));
   }
+  // A missing parent may be an unmounted file system, which the write reports.
+  if (const auto path = store_directory(url); path && env.fs.stat(parent_path(*path)))
+    TRY(make_dirs_for_copy(env.fs, *path, {}, env.root));
   if (marker.value_or(std::nullopt).value_or("").empty()) TRY(write_store_id(env, *store));
   const std::string probe = "spool.probe-" + Uuid::random().text();
   TRY(write_text(env, *store, probe, "\n"));

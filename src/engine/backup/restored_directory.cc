@@ -27,13 +27,16 @@ bool takes_backups_owners(const std::string& backup, const std::string& dir) {
          (::stat(backup.c_str(), &theirs) == 0 && theirs.st_uid == ours.st_uid);
 }
 
-/// A directory that the user has prepared stays closed to its group or to others.
+/// A directory that the user has prepared stays closed to its group or to others. So does
+/// the copy of a private source, which shows in the backup's files even if its directory is open.
 void copy_mode(const LogEnv& backup, const std::string& dir, bool prepared) {
   std::uint32_t mode = backup.dir_mode | 0700U;
   struct stat st{};
   if (::stat(dir.c_str(), &st) != 0) return;  // opening reports that
+  const auto manifest = backup.fs.stat(join_path(backup.root, kManifestFile));
   for (const std::uint32_t bits : {0070U, 0007U})
-    if (prepared && (st.st_mode & bits) == 0) mode &= ~bits;
+    if ((prepared && (st.st_mode & bits) == 0) || (manifest && (manifest->mode & bits) == 0))
+      mode &= ~bits;
   if ((st.st_mode & 07777U) == mode || ::chmod(dir.c_str(), mode) == 0) return;
   const int problem = errno;
   backup.reporter.report(

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "format/json_record.h"
 #include "io/posix_fs.h"
+#include "io/umask.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -29,7 +30,8 @@ Result<void> JobLog::open(const std::optional<std::string>& path) {
   path_ = *path;
   constexpr std::uint32_t kLogMode = 0664;
   // If root creates the file, log_dir_fs() gives it to the folder's owner.
-  if (!posix_fs().stat(path_)) (void)log_dir_fs().open(path_, OpenMode::kCreate, kLogMode);
+  if (!posix_fs().stat(path_))
+    (void)log_dir_fs().open(path_, OpenMode::kCreate, under_umask(kLogMode));
   fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, kLogMode);
   if (fd_ >= 0) return {};
   return fail(Error{Errc::kIo, errno, fmt::format("--joblog: cannot open '{}'", path_)});
