@@ -15,10 +15,6 @@ namespace spool {
 /// the terminal.
 void hint_before_input(const ProduceOptions& options, const Args& args);
 
-/// Once for each job with a filter or a program: that --after delete loses whatever they leave out.
-/// `file` is null in a dry run.
-void warn_of_deletion(const ProduceOptions& options, const Args& args, ResumeFile* file);
-
 /// For an input that cannot be opened: adds a hint if its name looks like the text of a record.
 [[nodiscard]] Error with_value_hint(const ProduceOptions& options, const Error& error);
 

@@ -53,15 +53,12 @@ class JsonRecordParser {
   [[nodiscard]] const std::string& warning() const;
   /// That warning with its remedy.
   [[nodiscard]] Diagnostic diagnostic(std::string_view place) const;
-  /// Whether that record has a field that is neither stored nor a tool's own metadata.
-  [[nodiscard]] bool drops_field() const { return drops_field_; }
   /// The error for the record last parsed, if it has no value.
   [[nodiscard]] Error missing_value() const;
 
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
-  bool drops_field_ = false;
 };
 
 }  // namespace spool

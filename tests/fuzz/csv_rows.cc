@@ -38,11 +38,10 @@ struct CsvOutcome {
   RecordReader::Kind kind = RecordReader::Kind::kNeedMore;
   std::size_t consumed = 0;
   std::string text;
-  SkippedText skipped = SkippedText::kUnexplained;
   std::array<std::int64_t, 3> place{};
   Hints hints;
   std::string warning;
-  bool may_lose = false;
+  bool has_skipped_title = false;
   bool is_total = false;
 
   bool operator==(const CsvOutcome&) const = default;
@@ -57,11 +56,10 @@ CsvOutcome next_csv_outcome(RecordReader& reader, std::string_view rest, std::si
   return {piece.kind,
           piece.consumed,
           std::string(piece.kind == RecordReader::Kind::kSkipped ? "" : piece.text),
-          piece.skipped,
           {reader.line, reader.mark().number, reader.mark().context},
           std::exchange(reader.hints, {}),
           guess ? guess->text : "",
-          std::exchange(reader.may_lose, false),
+          std::exchange(reader.has_skipped_title, false),
           std::exchange(reader.is_total, false)};
 }
 

@@ -46,14 +46,6 @@ class FieldNotice {
   /// `keys`, it is remembered. Otherwise, once a record has been read, it replaces any older hash
   /// there.
   void update_advised(std::set<std::string>& keys);
-  /// Returns whether an earlier run has read records with these expressions.
-  [[nodiscard]] bool is_known() const { return is_known_; }
-
-  /// Returns a mask with one bit for each field or pattern that the expressions need. produce
-  /// compares it with the fields that a file's records have had, to notice a typing error.
-  [[nodiscard]] std::uint64_t needed() const { return job_->needed; }
-  /// Returns whether an expression needs an environment variable that is not set.
-  [[nodiscard]] bool lacks_variable() const { return job_->lacks_variable; }
   /// Prints the notice if it is due, at most once. Does nothing before the first record.
   void report() const;
 

@@ -1,5 +1,4 @@
-/// How FileLoader loads an atomic file, has it validated before its commit, and rolls back one that
-/// is bad or suspicious.
+/// How FileLoader loads an atomic file, and rolls back a bad one.
 
 #include <fmt/format.h>
 
@@ -7,37 +6,11 @@
 
 namespace spool {
 
-/// Stores the keep reason and reports the messages. Fails if the file is to be rolled back.
-Result<void> FileLoader::apply(TrackedFile& f, const FileValidator::Verdict& verdict) {
-  f.keep_reason = verdict.keep_reason;
-  for (const auto& [kind, diagnostic] : verdict.messages)
-    report_once(f, kind, diagnostic);
-  if (verdict.refusal) return fail(*verdict.refusal);
-  return {};
-}
-
-Result<void> FileLoader::validate_encoding(Reading& r) {
-  if (r.found_encoding_problem ||
-      (!in_atomic_load() && r.file.keep_reason == KeepReason::kEncoding))
-    return {};
-  TRY_ASSIGN(const std::string problem, r.text.encoding_problem());
-  if (problem.empty()) return {};
-  r.found_encoding_problem = true;
-  Diagnostic what{.text = fmt::format("'{}' {}", r.file.path, problem)};
-  // Another encoding could change the text that is stored already.
-  if (r.text.looks_like_utf8() && in_atomic_load() && !validator_.is_appended())
-    what.hints = {"if it is UTF-8, " + advisor_.rerun_hint(r.file, {{"encoding", "UTF-8"}})};
-  return apply(r.file,
-               validator_.on_problem(r.file, KeepReason::kEncoding, what, in_atomic_load()));
-}
-
-/// Validates a file whose text is all read, and lets its records be committed. The caller rolls the
-/// file back after an error.
+/// Lets the records be committed once all text of the file is read. The caller rolls the file back
+/// after an error.
 Result<FileLoader::Next> FileLoader::commit_atomic_file(TrackedFile& f) {
-  TRY_ASSIGN(const AtomicFileSink::LoadStats stats, atomic_sink_.end_atomic_file());
+  TRY(atomic_sink_.end_atomic_file());
   notes_->apply_late_notes(tracker_.files());
-  update_lacks_data(f, true);
-  TRY(apply(f, validator_.end(f, stats, has_record_)));
   if (!numbers_->deferred.release()) return Next::kStop;
   atomic_load_ = AtomicLoadState::kNone;
   touch(f);
@@ -54,12 +27,16 @@ Result<FileLoader::Next> FileLoader::commit_atomic_file(TrackedFile& f) {
 }
 
 /// Reports a file that is rolled back. This command does not read that version again.
+/// `f` is the file as it was before this reading.
 void FileLoader::refuse(const TrackedFile& f, const Error& why) {
   restart_state_.rolled_back[f.version.id] = f.version;
-  const FileValidator::Refusal refusal = validator_.refuse(f, why);
-  if (!refusal.is_failure) return reporter_.report(Level::kWarning, refusal.why);
+  const Error refusal{
+      .code = why.code,
+      .context = fmt::format("{}; {} '{}' is stored", why.summary(),
+                             f.stored.bytes > 0 ? "none of the new text of" : "nothing of", f.path),
+      .hints = why.hints};
   // Only another attempt can save the refusal.
-  if (const auto goes_on = skip_file(refusal.why, &f); !goes_on)
+  if (const auto goes_on = skip_file(refusal, &f); !goes_on)
     restart_state_.stop = {f.version.id, goes_on.error()};
 }
 
@@ -76,13 +53,10 @@ void FileLoader::uncount_repeated(const RecordCounters::Totals& counts) {
 Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
   TRY_ASSIGN(const bool ready, is_ready_to_load(f));
   if (!ready) return Next::kContinue;
-  f.evidence.reset();  // A rollback must not leave evidence from this reading.
   const TrackedFile before = f;
   const RecordCounters::Totals counts_before = tracker_.counters().totals();
   TRY(fingerprint(f));
   if (f.progress == Progress::kRefused) return Next::kContinue;
-  validator_.begin(f);
-  has_record_ = false;
   atomic_load_ = AtomicLoadState::kReading;
   atomic_source_ = f.source;
   atomic_sink_.begin_atomic_file(f, !restart_state_.rolled_back.empty());
@@ -94,7 +68,7 @@ Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
   std::optional<Error> why = atomic_sink_.program_failure();
   if (!why && !next && is_file_error(next.error())) why = next.error();
   const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
-  if (why) refuse(f, *why);
+  if (why) refuse(before, *why);
   if (why && !restart_state_.stop && atomic_sink_.roll_back(f)) {
     notes_->apply_late_notes(tracker_.files());
     f = before;

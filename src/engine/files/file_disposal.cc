@@ -133,15 +133,6 @@ bool FileDisposal::applies_to(const TrackedFile& file) {
          (file.place == TrackedFile::Place::kRotated && is_hidden(file));
 }
 
-std::string_view FileDisposal::missing_proof(const TrackedFile& file, bool moved) {
-  const KeepReason keep_reason = file.overall_keep_reason();
-  if (keep_reason != KeepReason::kNone && !(moved && allows_move(keep_reason)))
-    return row_of(keep_reason).reason;
-  // A skipped record is such text.
-  const bool is_explained = file.accounted == file.stored.bytes || allows_move(file.keep_reason);
-  return is_explained ? "" : "some of its text is in no record";
-}
-
 std::string_view FileDisposal::protection(const TrackedFile& file, const OpenFile& open) {
   std::error_code ignored;
   if (std::filesystem::is_symlink(file.absolute_name, ignored))
@@ -181,7 +172,7 @@ Result<void> FileDisposal::remove_hidden(TrackedFile& file, const std::string& n
 
 Result<void> FileDisposal::dispose_of(TrackedFile& file, const FileText::Decoding& decoding) {
   CHECK(file.progress == TrackedFile::Progress::kLeaving && applies_to(file) &&
-        missing_proof(file, !folder_.empty()).empty());
+        (!file.is_partial || !folder_.empty()));
   TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
   const std::string folder = folder_name(file.path);
   const std::string name = name_before_leaving(file);

@@ -32,18 +32,15 @@ class FileDisposal {
   /// Returns whether --after concerns the file: an argument matches its present name, or it is
   /// already named .spool-done.NAME. A rotation that no argument matches is left alone.
   [[nodiscard]] static bool applies_to(const TrackedFile& file);
-  /// Returns why a file that was read to its end must stay, in words for the user, or "" if it may
-  /// go. It must stay if it has a KeepReason, or if some of its text is in no record. Pass `moved`
-  /// if --after moves files instead of deleting them, because some keep reasons allow a move.
-  [[nodiscard]] static std::string_view missing_proof(const TrackedFile& file, bool moved);
   /// Returns why the file must never be deleted or moved, or "" if it is not protected. That
   /// applies to a file that is named by a symbolic link, the files of a log directory, and spool's
   /// state files. `open` is the same file, opened.
   [[nodiscard]] static std::string_view protection(const TrackedFile& file, const OpenFile& open);
 
-  /// Deletes or moves the file, and marks it as gone. The file must be kLeaving, and its
-  /// missing_proof() empty. `decoding` is needed to read its text again. If the file has changed or
-  /// is open for writing, the disposal is cancelled as by keep(), and the call still succeeds.
+  /// Deletes or moves the file, and marks it as gone. The file must be kLeaving, and not
+  /// partial unless it is moved. `decoding` is needed to read its text again. If the file has
+  /// changed or is open for writing, the disposal is cancelled as by keep(), and the call still
+  /// succeeds.
   [[nodiscard]] Result<void> dispose_of(TrackedFile& file, const FileText::Decoding& decoding);
   /// Cancels a disposal: renames .spool-done.NAME back to NAME, and turns kLeaving into kStored.
   [[nodiscard]] static Result<void> keep(TrackedFile& file);

@@ -114,7 +114,7 @@ void IdentityDecision::index_lost_files() {
       if (restored->find(f) != nullptr) lost_by_head_[f.head] = &f;
     }
     if (verdict_of(f).kind != Kind::kLost) continue;
-    const bool has_no_rows = f.keep_reason == KeepReason::kHeaderOnly && f.all_stored();
+    const bool has_no_rows = !f.has_records && f.all_stored();
     if (!has_no_rows && (!rules_.atomic_files || !was_seen_gone(f))) lost_by_head_[f.head] = &f;
     if (moved_away_.contains(&f)) continue;
     if (!f.in_scope() && !restored) restored.emplace(files_, snapshot_);

@@ -23,13 +23,13 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "backend/producer.h"
 #include "engine/files/file_checkpoint.h"
 #include "engine/files/file_disposal.h"
 #include "engine/files/file_options.h"
-#include "engine/files/file_validator.h"
 #include "engine/files/file_watch.h"
 #include "engine/files/record_numbers.h"
 #include "engine/files/text_ending.h"
@@ -67,7 +67,6 @@ class FileLoader {
     std::optional<std::pair<FileId, Error>> stop;
     /// The messages given so far, by file and kind, so that a restart does not repeat them.
     std::set<std::string> reported;
-    FileValidator::RestartState validator;
     /// The code of the last error for which a file was skipped.
     std::optional<Errc> failure;
   };
@@ -103,11 +102,6 @@ class FileLoader {
   /// Records that the user's program has failed on the file `source`, so that the file is blocked
   /// after the restart. Returns false if this error was already reported for the file.
   [[nodiscard]] bool on_program_failure(std::int32_t source, const Error& why);
-  /// Returns the object to which the CSV reader gives the first lines of an atomic file, so that a
-  /// wrong header is noticed. Returns null unless files are atomic.
-  [[nodiscard]] HeaderCheck* header_check() {
-    return options_.atomic_files ? &validator_.header_check() : nullptr;
-  }
   /// Copies the open files into the RestartState. Call it before a restart.
   void remember_handles();
 
@@ -155,12 +149,11 @@ class FileLoader {
   FileLoader(const Parts& parts, FileCheckpoint::Saved saved);
   [[nodiscard]] bool is_skipping() const { return phase_ != Phase::kLoading; }
   [[nodiscard]] bool in_atomic_load() const { return atomic_load_ != AtomicLoadState::kNone; }
-  /// Starts to record which fields of --where and --jq occur in the file's records (its evidence),
-  /// so that --after notices a mistyped expression.
-  void begin_evidence(TrackedFile& file);
-  /// Sets TrackedFile::lacks_data, which says that the file gave no data and lacked such a field.
-  /// With `waits`, it may wait for the program's results.
-  void update_lacks_data(TrackedFile& file, bool waits);
+  /// Sets TrackedFile::is_partial for a file that is about to be read. Returns true if that has
+  /// marked the file, which must be saved before any of its records.
+  bool mark_if_partial(TrackedFile& file);
+  /// Marks every file of which records may be in the target.
+  void mark_begun_files_partial();
   /// Saves the files' positions. Does nothing without --resume, or while --skip-existing skips.
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
   /// Returns the time until a checkpoint is due. `caught_up` says that -f has read all files to the
@@ -213,6 +206,7 @@ class FileLoader {
   void advance(Reading& r, const TextParser::ParseProgress& parsed);
   /// Gives the sink the first `bytes` of the buffer. Returns false if the load must stop.
   [[nodiscard]] Result<bool> parse_buffer(Reading& r, std::size_t bytes, bool eof);
+  [[nodiscard]] Result<void> warn_of_encoding(Reading& r);
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
   /// Handles a compressed file that is cut off, which is an error only if no more of it can come.
   [[nodiscard]] Result<Next> await_compressed_rest(Reading& r, const Error& truncated);
@@ -247,9 +241,7 @@ class FileLoader {
   /// Returns whether a file that must be finished first can be read now.
   [[nodiscard]] Result<bool> is_ready_to_load(TrackedFile& file);
 
-  // atomic_load.cc applies the verdicts of the FileValidator, and loads atomic files.
-  [[nodiscard]] Result<void> apply(TrackedFile& file, const FileValidator::Verdict& verdict);
-  [[nodiscard]] Result<void> validate_encoding(Reading& r);
+  // atomic_load.cc loads atomic files.
   [[nodiscard]] Result<Next> commit_atomic_file(TrackedFile& file);
   void refuse(const TrackedFile& file, const Error& why);
   void uncount_repeated(const RecordCounters::Totals& counts);
@@ -282,17 +274,17 @@ class FileLoader {
   /// stop.
   [[nodiscard]] bool wait(WrittenPaths& written);
   [[nodiscard]] Result<void> load();
+  void mark_files_of_old_release();
   [[nodiscard]] Result<void> check_signature(const OptionSignature& signature);
 
   const FileOptions& options_;
   const bool whole_;  ///< Each file is one record (--whole).
   const bool decompresses_;
   Framer& framer_;
-  // The next six are the interfaces of Parts::sink.
+  // The next five are the interfaces of Parts::sink.
   TextParser& parser_;
   PipeRuns& pipe_runs_;
   AtomicFileSink& atomic_sink_;
-  ExpressionSource& expression_source_;
   LoadAdvisor& advisor_;
   LoadControl& control_;
   Downstream& producer_;
@@ -311,7 +303,6 @@ class FileLoader {
   std::optional<UnloadedFiles> unloaded_;
   CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
 
-  FileValidator validator_;
   AtomicLoadState atomic_load_ = AtomicLoadState::kNone;
   std::int32_t atomic_source_ = 0;  ///< Unless that is kNone, this is the source of its file.
   RecordCounters::Totals committed_counts_;  ///< These were the counts at the last checkpoint.
@@ -322,8 +313,7 @@ class FileLoader {
   /// The paths that -f must check again even without a change, by the time when they are due.
   std::multimap<std::int64_t, std::string> timers_;
   LastPass last_pass_ = LastPass::kNotNeeded;
-  bool has_record_ = false;  ///< The present reading has found a record, and not only a header.
-  bool rotating_ = false;    ///< A rotated file is unfinished, so each pass must scan all files.
+  bool rotating_ = false;  ///< A rotated file is unfinished, so each pass must scan all files.
   /// A file has changed between the scan and its first fingerprint, perhaps by copytruncate.
   bool fingerprinted_late_ = false;
   int late_scans_ = 0;          ///< It counts the consecutive scans for that reason.

@@ -29,6 +29,9 @@ struct FileOptions {
   /// --after: the folder into which stored files are moved, or "" to delete them. With nullopt, the
   /// files stay.
   std::optional<std::string> after;
+  /// Names an option under which the topic may not get all of a file, such as "--grep", or is
+  /// empty. --after delete is refused with it, and never deletes a file that was read under it.
+  std::string lossy_option;
   bool skip_existing = false;  ///< A job's first run skips the text that is already there.
   bool follow = false;         ///< --follow (-f) is given.
   /// How the text is split into records.
@@ -41,15 +44,12 @@ struct FileOptions {
   /// Timestamps are read from a program's results, so a log's last timestamp is known only once the
   /// program has answered.
   bool times_results = false;
-  // The next three are set only with `piped`, and "the command" is that of --pipe.
+  // The next two are set only with `piped`, and "the command" is that of --pipe.
   /// --record-start is given, so a run of the command must end between two multi-line records.
   bool pipes_records = false;
   /// An atomic file that spool cannot decompress, such as a zip file, goes whole to the command.
   bool pipes_archives = false;
-  bool pipes_table = false;  ///< The output of the command is a table with a header.
   bool reads_times = false;  ///< --timestamp-from or --timestamp-format is given.
-  /// --skip-lines is given, even if as 0. That can confirm which line is a CSV file's header.
-  bool skip_lines_given = false;
   /// How long -f waits before it reads again, so that new text is handled in larger batches. The
   /// command line parser derives it from --linger, which has a default with --pipe. It applies in
   /// two cases:

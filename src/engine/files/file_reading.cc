@@ -105,16 +105,12 @@ void FileLoader::advance(Reading& r, const TextParser::ParseProgress& parsed) {
     r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
   };
   TrackedFile& f = r.file;
-  has_record_ = has_record_ || parsed.has_record;
-  // Only a table has text that is no record.
-  f.has_records = f.has_records || parsed.has_record ||
-                  (parsed.used > 0 && options_.framing.mode != FramingOptions::Mode::kCsv);
-  f.keep_reason = validator_.on_parsed(f, parsed);
+  f.has_records = f.has_records || parsed.has_record;
+  f.is_partial = f.is_partial || parsed.has_skipped_title;
   consume(buffer_.text().substr(0, parsed.boundary));
   if (parsed.position) {
     touch(f);
     f.stored = r.consumed;
-    f.accounted += static_cast<std::int64_t>(parsed.accounted);
     f.tail = TextChecksum::of(r.recent);
     f.parser_position = *parsed.position;
     if (!options_.piped) f.dialect = framer_.dialect();
@@ -143,6 +139,15 @@ Result<bool> FileLoader::parse_buffer(Reading& r, std::size_t bytes, bool eof) {
   }
 }
 
+Result<void> FileLoader::warn_of_encoding(Reading& r) {
+  if (r.found_encoding_problem) return {};
+  TRY_ASSIGN(const std::string problem, r.text.encoding_problem());
+  if (problem.empty()) return {};
+  r.found_encoding_problem = r.file.is_partial = true;
+  report_once(r.file, "encoding", {Level::kWarning, fmt::format("'{}' {}", r.file.path, problem)});
+  return {};
+}
+
 /// Appends `got` bytes of text to the buffer. Fails with Errc::kDeleted if the file was truncated,
 /// because those bytes may then belong to its new content.
 Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
@@ -153,7 +158,7 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   const std::int64_t before = r.text.file_position();
   TRY_ASSIGN(got, r.text.read(buffer_, bytes));
   bytes_done_ += r.text.file_position() - before;
-  TRY(validate_encoding(r));
+  TRY(warn_of_encoding(r));
   if (!r.text.plain()) return {};
   Buffer again;
   TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
@@ -405,10 +410,7 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   // A rotation must give the same records after it is compressed.
   bool in_hole = before != nullptr && (!r.text.compressed() || f.rotated()) && decompresses_;
   TRY_ASSIGN(const TextParser::Purpose purpose, purpose_of(f, *open));
-  framer_.csv().check = in_atomic_load() && (!options_.piped || options_.pipes_table)
-                            ? &validator_.header_check()
-                            : nullptr;
-  if (purpose != TextParser::Purpose::kSkip) begin_evidence(f);
+  mark_if_partial(f);
   parser_.begin_file(f, purpose);
   if (options_.piped) pipe_runs_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
@@ -426,13 +428,12 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
     if (got == 0) return finish_text(r);
     if (in_hole) {
       const std::size_t zeros = std::min(buffer_.text().find_first_not_of('\0'), buffer_.size());
-      advance(r,
-              {.used = zeros, .boundary = zeros, .position = framer_.mark(), .accounted = zeros});
+      advance(r, {.used = zeros, .boundary = zeros, .position = framer_.mark()});
       in_hole = buffer_.empty();
     }
     if (std::exchange(was_ended, false) && purpose != TextParser::Purpose::kArchive &&
         splits_record(options_.framing, r.recent, buffer_.text())) {
-      f.add_keep_reason(KeepReason::kSplitRecord);
+      f.is_partial = true;
       report_once(f, "grew",
                   {Level::kWarning,
                    fmt::format("'{}' grew after its unfinished last record was stored; the "
@@ -451,7 +452,9 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
 
 Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   const std::int64_t before = f.stored.bytes;
+  const std::int64_t skipped_before = tracker_.counters().totals().skipped;
   auto next = read_text(f);
+  if (tracker_.counters().totals().skipped > skipped_before) f.has_skipped_records = true;
   if (!options_.piped || next == Next::kStop || (!next && in_atomic_load())) return next;
   // What was read of a file before it was truncated is all that there will be.
   const bool whole = next || next.error().code == Errc::kDeleted;

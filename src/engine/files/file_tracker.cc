@@ -202,7 +202,6 @@ void FileTracker::apply(TrackedFile& f, const TrackedVerdict& verdict, const Fil
   if (verdict.reason == TrackedVerdict::Reason::kShortCopy) {
     f.forced_end = 0;
     if (verdict.copied.bytes < f.stored.bytes) {
-      f.accounted = f.accounted == f.stored.bytes ? verdict.copied.bytes : 0;
       f.stored = verdict.copied;
       f.tail = verdict.copied_tail;
     }

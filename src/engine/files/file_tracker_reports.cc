@@ -177,13 +177,7 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                     replaced && !counters().strict() ? "; storing all of it as a new file" : ""));
   if (!replaced && !overwritten) return {};
   const Reporter& reporter = options_.finder.reporter;
-  const bool had_fault = f.keep_reason != KeepReason::kNone &&
-                         f.keep_reason != KeepReason::kHeaderOnly &&
-                         f.keep_reason != KeepReason::kOlderRelease;
-  const bool invites_correction =
-      had_fault && (options_.disposes || f.keep_reason == KeepReason::kSkippedRecord ||
-                    f.keep_reason == KeepReason::kEncoding);
-  if (was_loaded_as_finished(f) && invites_correction) {
+  if (was_loaded_as_finished(f) && f.has_skipped_records) {
     reporter.warning(
         fmt::format("'{}' was replaced; storing all of it as a new file, so if it is a correction, "
                     "the records that were stored before are repeated",

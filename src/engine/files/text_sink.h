@@ -3,13 +3,12 @@
 /// reads them and saves their positions. A TextSink (RecordLoader) turns their text into records,
 /// and sends those to the topic or to the user's program. All calls come from one thread.
 ///
-/// Each of the six interfaces below has one job, and TextSink joins them. Only TextParser carries
+/// Each of the five interfaces below has one job, and TextSink joins them. Only TextParser carries
 /// text; the others serve particular options, or the user's view of the load.
 
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -35,17 +34,10 @@ class TextParser {
     /// A broker has refused the last record. The caller must save a checkpoint now. Otherwise a
     /// further refusal would abort the earlier records again.
     bool needs_checkpoint = false;
-
-    // The rest is for --after, which deletes a file only if all of its text is accounted for.
-    /// How many bytes up to `boundary` are in a record or a whole dead letter, or only structure
-    /// the text, as delimiters do.
-    std::size_t accounted = 0;
-    /// The call has parsed a table's header.
-    bool has_header = false;
     /// The call has found a record, stored or not.
     bool has_record = false;
-    /// Why the topic may lack some of this text.
-    KeepReason keep_reason = KeepReason::kNone;
+    /// The call has skipped a title above a table's header, which is then in no record.
+    bool has_skipped_title = false;
 
     void set_boundary(const Framer& framer) {
       boundary = used;
@@ -90,59 +82,18 @@ class PipeRuns {
 /// Stores a file whole or not at all, for --resume --transaction.
 class AtomicFileSink {
  public:
-  /// How the records of an atomic file compare with the topic's retention. -1 stands for none.
-  struct LoadStats {
-    std::int64_t records = 0;
-    /// The oldest timestamp of the records that are already older than retention.ms.
-    std::int64_t oldest_ms = -1;
-    /// A bound on the sum of the topic's log start offsets. While the sum is at most this,
-    /// retention has deleted none of the file's records.
-    std::int64_t deleted = -1;
-    /// An estimate of the file's bytes in its fullest partition, if the topic has retention.bytes.
-    std::int64_t bytes = -1;
-    std::int64_t bytes_max = -1;            ///< This is the topic's retention.bytes.
-    std::optional<Diagnostic> expiry = {};  ///< It is set if retention would remove every record.
-  };
-  /// Why a stored file must stay, and what the user can do about it.
-  struct Risk {
-    KeepReason keep_reason = KeepReason::kNone;
-    Hints remedies = {};
-  };
   virtual ~AtomicFileSink() = default;
 
   /// Begins such a file. Call it before TextParser::begin_file(). With `defers`, its records wait
   /// in memory, if they fit, so that roll_back() is possible.
   virtual void begin_atomic_file(const TrackedFile& file, bool defers) = 0;
-  /// Waits for the results of a program, and sums up the file. Call it after the last parse().
-  [[nodiscard]] virtual Result<LoadStats> end_atomic_file() = 0;
+  /// Waits for the results of a program. Call it after the last parse().
+  [[nodiscard]] virtual Result<void> end_atomic_file() = 0;
   /// Drops the records of the atomic file. Returns false if they did not all wait in memory; the
   /// load must then drop its transaction and restart.
   [[nodiscard]] virtual bool roll_back(const TrackedFile& file) = 0;
   /// Returns the error of the user's program, if it has failed and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
-  /// Checks a file against the topic's present retention. `stored` is from the file's load. The
-  /// result is KeepReason::kNone if its records are still in the topic, and within the limits.
-  [[nodiscard]] virtual Risk retention_risk(const LoadStats& stored) = 0;
-};
-
-/// Reports on --where and --jq, so that --after notices a mistyped expression and keeps the file. A
-/// file's evidence (FieldEvidence) says which of the fields that the expressions need have occurred
-/// in its records.
-class ExpressionSource {
- public:
-  /// Facts about the expressions of this run.
-  struct Expressions {
-    std::uint64_t needed = 0;     ///< It has a bit for each field or pattern that they need.
-    bool lacks_variable = false;  ///< They use a variable that is not set.
-    bool are_new = false;         ///< No earlier run has read records with them.
-  };
-  virtual ~ExpressionSource() = default;
-
-  [[nodiscard]] virtual Expressions expressions() = 0;
-  /// Returns whether each file's evidence covers all records parsed so far. A --jq or --pipe
-  /// program may still be working on some. With `waits`, the call waits for that program; without
-  /// `waits`, it returns false if there is such a program.
-  [[nodiscard]] virtual bool has_all_evidence(bool waits) = 0;
 };
 
 /// Shows the user hints and progress, which need the command line or the terminal.
@@ -159,8 +110,8 @@ class LoadAdvisor {
   virtual void show_progress(std::int64_t bytes_done, std::int64_t bytes_total) = 0;
 };
 
-/// Lets the command serve its producer and handle signals while the loader is idle, and tells the
-/// command how the load is going.
+/// Lets the command serve its producer and handle signals while the loader is idle, tells the
+/// command how the load is going, and asks it about the topic.
 class LoadControl {
  public:
   virtual ~LoadControl() = default;
@@ -172,13 +123,16 @@ class LoadControl {
   virtual void on_working() = 0;
   /// Reports that -f has parsed all the text that there is.
   virtual void on_caught_up() = 0;
+  /// Returns whether the topic, as last seen, may delete new records because of retention.bytes.
+  [[nodiscard]] virtual bool may_evict_records() = 0;
+  /// Reads the topic's configs again, and fails if they rule out --after delete.
+  [[nodiscard]] virtual Result<void> check_deletion() = 0;
 };
 
 /// Everything that FileLoader needs of the command.
 class TextSink : public TextParser,
                  public PipeRuns,
                  public AtomicFileSink,
-                 public ExpressionSource,
                  public LoadAdvisor,
                  public LoadControl {};
 

@@ -117,7 +117,6 @@ Result<void> BadRecordHandler::skip_or_dead_letter(Error why) {
     dead_letter_->why = std::move(why);
     return {};
   }
-  if (!counters_.strict()) add_keep_reason(KeepReason::kSkippedRecord);
   if (!is_new()) return {};
   counters_.count_read();
   return counters_.skip(RecordCounters::Cause::kBadInput, std::move(why));
@@ -150,9 +149,6 @@ Result<void> BadRecordHandler::finish_dead_letter(DeadLetter& dead_letter) {
   const std::string_view value = dead_letter_value(dead_letter.text);
   dead_letter.truncated = dead_letter.text.size() < dead_letter.bytes ||
                           value.size() < without_framing(dead_letter.text, options_.framing).size();
-  // In JSON, an empty dead letter stands for an array that has lost its end.
-  if (dead_letter.truncated || (value.empty() && framer_.transcodes()))
-    add_keep_reason(KeepReason::kPartialDeadLetter);
   dead_letter.text.assign(value);
   return {};
 }

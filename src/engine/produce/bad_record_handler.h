@@ -30,12 +30,6 @@ class BadRecordHandler {
 
   /// If set, this is called for each record that is skipped or becomes a dead letter.
   std::function<void()> on_bad;
-  /// Why --after must not remove the file that is being parsed. RecordLoader reads and clears it.
-  KeepReason keep_reason = KeepReason::kNone;
-  /// Sets `keep_reason` to `why`, unless it already has a reason that is harder to get rid of.
-  void add_keep_reason(KeepReason why) {
-    if (why != KeepReason::kNone) keep_reason = stricter(keep_reason, why);
-  }
 
   /// Resets the counters to what is stored, and forgets the refusals that the checkpoint has
   /// passed. Call it only with --resume, after LoadTarget::begin_numbering().
@@ -83,9 +77,8 @@ class BadRecordHandler {
     bool truncated = false;
   };
   [[nodiscard]] DeadLetter take_dead_letter() { return *std::exchange(dead_letter_, std::nullopt); }
-  /// Replaces the dead letter's text by dead_letter_value(), and adds a keep reason if that loses
-  /// input. Fails with Errc::kConflict if brokers have refused the record or its dead letter in
-  /// over 20 attempts.
+  /// Replaces the dead letter's text by dead_letter_value(). Fails with Errc::kConflict if brokers
+  /// have refused the record or its dead letter in over 20 attempts.
   [[nodiscard]] Result<void> finish_dead_letter(DeadLetter& dead_letter);
   /// Returns `text` without the delimiter or separators around it, truncated to fit the dead-letter
   /// topic. The value does not depend on how the input was read, so a rerun can compare it with the

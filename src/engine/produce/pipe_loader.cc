@@ -61,8 +61,6 @@ Result<bool> PipeLoader::skip_first_lines(std::string_view text, bool eof,
     TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(progress.used), eof, none));
     if (step.got != Framer::Got::kSkipped) return false;
     progress.used += step.consumed;
-    progress.accounted += step.consumed;
-    progress.has_header = true;
     progress.set_boundary(framer_);
   }
   return true;
@@ -88,7 +86,7 @@ Result<bool> PipeLoader::parse_records(std::string_view text, bool eof, ParsePro
     long_line_bytes_ += lines->bytes;
     if (lines->count == 0) break;
     framer_.count_lines(lines->count);
-    progress.accounted += std::exchange(long_line_bytes_, 0);
+    long_line_bytes_ = 0;
     progress.has_record = true;
     progress.set_boundary(framer_);
   }

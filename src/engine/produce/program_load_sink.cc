@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
-#include "engine/files/file_checkpoint.h"
 #include "engine/files/file_names.h"
 
 namespace spool {
@@ -42,15 +41,9 @@ Result<void> ProgramLoadSink::start(FileLoader* files) {
                                      std::nullopt,
                                      {&target_.topic(), ResultRoute::Copies::kKeepPartition}};
   ProgramDriver::Job job{hooks_.make_runner_options(), {all}, target_.dead_letters()};
-  if (options_.program.bad_records.skips(RecordFault::kRefused))
-    job.skip_note = [file = program_.resume_file()](std::int32_t source) {
-      return FileCheckpoint::keep_reason_note(file->source(source).at.partition.value(),
-                                              KeepReason::kSkippedRecord);
-    };
   if (options_.piped) {
     // The output of a batch is parsed twice, and this reporter drops repeated messages.
     job.rules.framing.reporter = restarts_.reporter();
-    if (files != nullptr) job.rules.framing.csv.check = files->header_check();
     job.rules.on_no_results = [this]() -> Result<void> {
       if (!is_archive_) return {};
       return fail(Errc::kInvalid,

@@ -40,14 +40,8 @@ class ResultHooks {
   [[nodiscard]] InputFile& file_at(Offset offset) const {
     return *program_.input()[0].span_of(offset).source.file;
   }
-  /// Predicts a result's partition, for the check against retention.bytes. Returns nullopt if
-  /// results are spread evenly, or if the topic has no such limit.
-  [[nodiscard]] std::optional<PartitionId> partition_of(const ProducerRecord& result) const;
-  /// Adds the shaper, the filter, and the check of results against the topic's retention.
+  /// Adds the shaper and the filter.
   void add_shaping(RunnerOptions& runner_options);
-  /// Notes in the checkpoint that --after must keep the file of the input at `offset`. It does
-  /// nothing without --resume, or with --cursor-from.
-  void add_keep_reason(Offset offset, KeepReason why);
   void warn_of_mid_file_start(Offset offset);
   [[nodiscard]] Result<bool> select_result(Offset offset, ProducerRecord& record, bool is_trial);
 

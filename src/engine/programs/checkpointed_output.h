@@ -58,8 +58,6 @@ class CheckpointedOutput final : public ProgramOutput {
   /// sealed but not fully stored. Returns Errc::kConflict if the file is damaged, or if the rest of
   /// a partly stored output is missing and --resend-doubtful is not given.
   [[nodiscard]] Result<void> load();
-  /// Returns the checkpoint note which says that --on-bad skip has left out a result of `source`.
-  using SkipNote = std::function<std::string(std::int32_t source)>;
   struct Targets {
     std::vector<ResultRoute> routes;        ///< The target of each input partition, by its id.
     TopicProducer* dead_letters = nullptr;  ///< This is the topic of --dead-letter, or null.
@@ -68,7 +66,6 @@ class CheckpointedOutput final : public ProgramOutput {
     Producer* dead_letter_producer = nullptr;
     /// If set, this is called before each commit.
     std::function<Result<void>()> before_commit = {};
-    SkipNote skip_note = {};
     BadRecordPolicy bad_records = {};
   };
   /// Sets the topics, and stores the rest of the sealed results that load() has found. Returns
@@ -258,7 +255,6 @@ class CheckpointedOutput final : public ProgramOutput {
   [[nodiscard]] Result<void> skip_or_dead_letter(const TopicProducer& topic,
                                                  const ProducerRecord& record, const Error& why,
                                                  QueuedHead head, HeldResults& dead_letters);
-  [[nodiscard]] Result<void> save_skip_notes();
   [[nodiscard]] Result<void> remove_refused(std::vector<TopicProducer*>& to);
 
   Producer& target_;

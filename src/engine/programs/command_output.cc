@@ -42,11 +42,6 @@ Result<void> CommandOutput::begin() {
   return {};
 }
 
-void CommandOutput::report_keep_reason(KeepReason reason) const {
-  if (rules_.on_keep_reason && rules_.options.pipe && pass_ == ResultBuilder::Pass::kAdd)
-    rules_.on_keep_reason(reason, origin_.offset, origin_.offset + 1);
-}
-
 Result<void> CommandOutput::parse(Buffer& text, bool eof) {
   // No output is not an empty record.
   if (!framer_ && text.empty())
@@ -69,18 +64,13 @@ Result<void> CommandOutput::parse(Buffer& text, bool eof) {
       rest.remove_prefix(lines.bytes);
     }
     TRY_ASSIGN(const Framer::Step step, framer_->next(rest, eof, record));
-    if (step.got == Framer::Got::kRecord) {
-      TRY(records_.add(record, *framer_, origin_, pass_));
-      if (framer_->json() != nullptr && framer_->json()->drops_field())
-        report_keep_reason(KeepReason::kDroppedField);
-    }
+    if (step.got == Framer::Got::kRecord) TRY(records_.add(record, *framer_, origin_, pass_));
     rest.remove_prefix(step.consumed);
     mid_record_ = step.got == Framer::Got::kNeedMore;
     if (mid_record_ || step.got == Framer::Got::kEnd) break;
   }
   text.consume_front(text.size() - rest.size());
   if (!eof) return {};
-  if (framer_->take_risky_guess()) report_keep_reason(KeepReason::kGuessedForm);
   if (rules_.keep_dialect && pass_ == ResultBuilder::Pass::kAdd)
     rules_.keep_dialect(origin_.offset, framer_->dialect());
   return {};

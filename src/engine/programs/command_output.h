@@ -32,7 +32,6 @@ class CommandOutput {
 
  private:
   [[nodiscard]] Result<void> begin();
-  void report_keep_reason(KeepReason reason) const;
 
   const RunnerOptions& rules_;
   ResultBuilder& records_;

@@ -422,8 +422,6 @@ Result<void> ExecRunner::check_input_was_read(Job& job) {
   }
   if (options_.pipe || (count > 1 && (read + 1 < count || exactly)))
     TRY(context_.skip_unread(what, job.at, job.first()));
-  if (context_.rules.on_keep_reason)
-    context_.rules.on_keep_reason(KeepReason::kUnreadByProgram, job.first() + read, job.next());
   return {};
 }
 
@@ -572,8 +570,6 @@ void ExecRunner::warn_of_vanished_failure(const Job& job) {
                   "and are committed",
                   context_.place(job.at, job.next() - 1)),
       {"if the command needs a header or earlier lines, their results are wrong"});
-  if (context_.rules.on_keep_reason)
-    context_.rules.on_keep_reason(KeepReason::kVanishedFailure, job.next() - 1, job.next());
 }
 
 /// Moves the results or the dead letter of the first job's range into the transaction, or prints

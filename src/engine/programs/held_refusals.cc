@@ -106,14 +106,6 @@ Result<void> CheckpointedOutput::skip_or_dead_letter(const TopicProducer& topic,
   return {};
 }
 
-/// Saves that the files of the sealed results are not stored whole, so that --after keeps them.
-Result<void> CheckpointedOutput::save_skip_notes() {
-  for (const auto& [source, last] : program_.processed)
-    for (InputProgress* input : {&file_->input(), &saved_, &parts_->before})
-      input->notes.push_back(targets_.skip_note(source));
-  return save_part(Producer::Save::kNow);
-}
-
 /// Replaces the sealed results by a copy without the refused ones, if there are any. `to` has their
 /// topics, and gains those of the gaps and the dead letters.
 Result<void> CheckpointedOutput::remove_refused(std::vector<TopicProducer*>& to) {
@@ -148,7 +140,6 @@ Result<void> CheckpointedOutput::remove_refused(std::vector<TopicProducer*>& to)
     TRY(dead_letters.each(keep));
     if (targets_.dead_letter_producer != nullptr)
       TRY(targets_.dead_letter_producer->checkpoint({}, Producer::Save::kNow));
-    if (targets_.bad_records.skips(RecordFault::kRefused)) TRY(save_skip_notes());
     // The dead-letter topic or partition may be new to the job. A rerun finds stored ones only
     // where the checkpoint has an end offset.
     if (dead_letters.bytes() > 0 && results_source_) TRY(save_part(Producer::Save::kNow));

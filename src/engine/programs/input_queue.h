@@ -18,7 +18,6 @@
 
 #include "engine/programs/queued_record.h"
 #include "engine/programs/runner.h"
-#include "format/field_evidence.h"
 
 namespace spool {
 
@@ -31,8 +30,6 @@ struct InputFile {
   /// If set, this returns the file's current path, which a rotation may have changed.
   std::function<std::string()> locate = {};
   std::optional<TimestampMs> modified = {};  ///< The mtime, for times that lack a year.
-  /// Tallies which fields --where and --jq have found or missed in the file's records so far.
-  std::shared_ptr<FieldEvidence> evidence = {};
 };
 
 /// Says where a record, or the first record of a block, comes from.

@@ -310,8 +310,6 @@ Result<void> PipeRunner::complete() {
                                          context_.place(first.at, first.first),
                                          human_bytes(run.bytes - unread), human_bytes(run.bytes)),
                              first.at, first.first));
-    if (rules_.on_keep_reason)
-      rules_.on_keep_reason(KeepReason::kUnreadByProgram, first.first, first.first + 1);
   }
   if (run.keys.overflowed() && !std::exchange(warned_of_keys_, true))
     context_.reporter().event(

@@ -42,7 +42,6 @@ Result<void> ProgramDriver::start(Job job) {
                                       job.dead_letters,
                                       job.dead_letter_producer,
                                       std::move(job.before_commit),
-                                      std::move(job.skip_note),
                                       rules_.options.bad_records};
   for (const Partition& p : job.partitions)
     targets.routes.push_back(p.route);

@@ -50,8 +50,6 @@ class ProgramDriver final : public Downstream {
     Producer* dead_letter_producer = nullptr;
     /// It is called before each commit, to make the records that were read durable at their source.
     std::function<Result<void>()> before_commit = {};
-    /// Returns the checkpoint note which says that --on-bad skip has left out a source's result.
-    CheckpointedOutput::SkipNote skip_note = {};
   };
   /// Stores what an earlier run has sealed, and makes the runner. Call it after the topics are open
   /// and before the first checkpoint. It does nothing for a job without partitions.

@@ -65,6 +65,7 @@ std::string with_suggestion(const std::string& path, std::span<const std::string
 
 FieldWatch::FieldWatch(Program& program, JsonQuery::Job& job) : program_(program), job_(job) {
   std::set<std::string_view> unset;
+  std::uint64_t bit = 1;
   for (const auto& [node, is_optional] : named_paths(program)) {
     if (const auto name = environment_name(*node)) {
       if (!is_optional && !is_set(*name)) unset.insert(*name);
@@ -74,11 +75,9 @@ FieldWatch::FieldWatch(Program& program, JsonQuery::Job& job) : program_(program
     if (program.role > JsonQuery::Role::kFilter) continue;  // it fails without its field
     named_.push_back(node);
     if (is_optional) continue;
-    // The bits are given in order.
-    node->watched->bit = std::min(job.needed, JsonQuery::Job::kSharedBit - 1) + 1;
-    job.needed |= node->watched->bit;
+    node->watched->bit = bit;
+    bit = std::max(bit, bit << 1);  // Paths beyond the last bit share it.
   }
-  job.lacks_variable = job.lacks_variable || !unset.empty();
   for (const std::string_view name : unset)
     command_settings().reporter.warning(
         fmt::format("{} uses the environment variable {}, which is not set, and so is null",
@@ -97,23 +96,17 @@ void FieldWatch::note_miss(WatchedPath& path, const Value& parent, std::string_v
   path.nearest = nearest_field(key, names);
 }
 
-void FieldWatch::note_result(Run& run, const Value& result) {
-  const bool for_notice = is_open() && !gave_data_.load(std::memory_order_relaxed);
-  // Whether a record that passes a filter gives data is up to the filter's caller.
-  const bool for_file = run.evidence != nullptr && program_.role != JsonQuery::Role::kFilter;
-  if (!for_notice && !for_file) return;
-  const bool blank = is_blank(result);
-  if (!blank) gave_data_ = true;
-  if (for_file) (blank ? run.evidence->gave_nulls : run.evidence->gave_data) = true;
+void FieldWatch::note_result(const Value& result) {
+  if (is_open() && !gave_data_.load(std::memory_order_relaxed) && !is_blank(result))
+    gave_data_ = true;
 }
 
 /// The program may have decided on this record before it came to a field.
 void FieldWatch::find_unvisited(Run& run) const {
   for (const Node* const node : named_) {
     WatchedPath& path = *node->watched;
-    const bool for_file = run.evidence != nullptr && (path.bit & ~run.evidence->found) != 0;
     // A path that was missed in this record applies to something else, such as a renamed copy.
-    if ((path.found && !for_file) || (run.missed_paths & path.bit) != 0) continue;
+    if (path.found || (run.missed_paths & path.bit) != 0) continue;
     if (const Value* const root = run.root(); root != nullptr && has_path(run, *root, *node))
       note_presence(run, path, true);
   }
@@ -125,8 +118,8 @@ void FieldWatch::note_record(Run& run) {
   if (is_open() &&
       (job_.audience == Audience::kNobody || (job_.audience == Audience::kScript && gave_data_)))
     closed_ = true;
-  if (is_open() || run.evidence != nullptr) find_unvisited(run);
   if (!is_open()) return;
+  find_unvisited(run);
   // So a correct expression costs nothing more after its first records.
   if (std::ranges::all_of(named_, [](const Node* node) { return node->watched->found.load(); })) {
     closed_ = true;

@@ -1,7 +1,6 @@
 #pragma once
 /// In a job that stores: finds the fields that a --jq or --where names and no record has, and its
-/// patterns that never match. For the whole run that gives a notice, and for one file its
-/// FieldEvidence.
+/// patterns that never match. They are named in one notice.
 
 #include <atomic>
 #include <mutex>
@@ -16,12 +15,12 @@ namespace spool::jq {
 /// Thread-safe.
 class FieldWatch {
  public:
-  /// Warns of unset variables, and gives each needed path a bit of `job.needed`. Borrows both.
+  /// Warns of unset variables, and gives each needed path a WatchedPath::bit. Borrows both.
   FieldWatch(Program& program, JsonQuery::Job& job);
 
   /// `parent` lacks the field at `key`, which is the first step of `path` that fails.
   void note_miss(WatchedPath& path, const Value& parent, std::string_view key);
-  void note_result(Run& run, const Value& result);
+  void note_result(const Value& result);
   /// After each record on which the program has not failed.
   void note_record(Run& run);
   /// Gives the notice if there is one, once.
@@ -47,10 +46,6 @@ inline void note_presence(Run& run, WatchedPath& path, bool is_present) {
   std::atomic<bool>& seen = is_present ? path.found : path.missed;
   if (!seen.load(std::memory_order_relaxed)) seen = true;
   if (!is_present) run.missed_paths |= path.bit;
-  if (run.evidence == nullptr) return;
-  // Paths beyond the last bit share it, so one that is found must not answer for the others.
-  if (is_present && path.bit != JsonQuery::Job::kSharedBit) run.evidence->found |= path.bit;
-  if (!is_present) run.evidence->missed |= path.bit;
 }
 
 /// The path, and any of `names` that is similar to its first field.

@@ -160,7 +160,6 @@ bool give_matches(const Call& c, Matches& m) {
   }
   if (missed) {
     if (c.node.watched != nullptr) note_presence(c.run, *c.node.watched, false);
-    ++c.run.doubts.missed_captures;
     if (!c.run.program->missed_capture) c.run.program->missed_capture = true;
   }
   return true;

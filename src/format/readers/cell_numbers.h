@@ -1,6 +1,6 @@
 #pragma once
 /// Reads the numbers of pandas and of spreadsheets that append_typed_cell() refuses: 3.0 as an
-/// integer, and a decimal comma.
+/// integer, and a decimal comma. Also recognizes the cells that show a line to be a row of data.
 
 #include <optional>
 #include <string>
@@ -16,5 +16,10 @@ namespace spool {
 
 /// Returns "1250 or 1.250" for 1,250, whose mark may be a thousands separator or a decimal mark.
 [[nodiscard]] std::optional<std::string> two_readings(std::string_view text);
+
+/// Returns whether a cell is a number, perhaps with a currency or percent sign, a date or a time.
+[[nodiscard]] bool is_number_or_date(std::string_view text);
+/// Returns whether a cell is a year from 1800 to 2100, as tables of statistics name their columns.
+[[nodiscard]] bool is_year(std::string_view text);
 
 }  // namespace spool

@@ -21,14 +21,6 @@ struct InputMark {
   std::int64_t context = 0;
 };
 
-/// What is known of input that is consumed, and is no record. --after deletes a file only if all of
-/// that is explained.
-enum class SkippedText : std::uint8_t {
-  kUnexplained,  ///< it may be data
-  kFraming,  ///< separators, empty lines, what --skip-lines names, or a header that was expected
-  kHeader,   ///< it names the columns, if there are any rows
-};
-
 /// Splits one file into records. The result does not depend on how the file is divided into reads.
 class RecordReader {
  public:
@@ -46,7 +38,6 @@ class RecordReader {
     Kind kind = Kind::kNeedMore;
     std::size_t consumed = 0;
     std::string_view text;  ///< borrowed from the buffer or the reader until the next call
-    SkippedText skipped = SkippedText::kUnexplained;
   };
 
   virtual ~RecordReader() = default;
@@ -60,7 +51,7 @@ class RecordReader {
   bool discarding = false;          ///< within a rejected record, where mark() is not valid
   Hints hints;                      ///< for a piece that is kBad or kFatal; the caller clears them
   std::optional<Diagnostic> guess;  ///< that the user should know of; the caller clears it
-  bool may_lose = false;            ///< if that guess is wrong, text is lost; the caller clears it
+  bool has_skipped_title = false;   ///< above the header of a table; the caller clears it
   bool is_total = false;            ///< that guess is about a row of totals; the caller clears it
 };
 

@@ -75,7 +75,7 @@ def test_produce(root):
         resumed = "'@/*' --resume @.state"
         for n, source in enumerate(2 * [
                 "", "@/a @/b.gz", "@/a --transaction", resumed, f"{resumed} --transaction", f"{resumed} --exclude a",
-                f"{resumed} --settle 0 --after delete", f"{resumed} --settle 0 --after move=@.done"]):
+                f"{resumed} --settle 0 --after move=@.done"]):
             (run.folder / f"t{n}").mkdir()
             run.append(f"t{n}/a", events(rand).removesuffix(rand.choice(["", "\n"])))
             (run.folder / f"t{n}/b.gz").write_bytes(gzip.compress(events(rand).encode()))

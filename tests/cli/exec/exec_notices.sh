@@ -80,10 +80,10 @@ for width in 2 3 5; do
 	done
 done
 
-# The filters of produce, against jq. What they drop is accounted for.
+# The filters of produce, against jq.
 seq -f '{"n":%.0f}' 50 >orders
 jq -c 'select(.n > 20)' orders | grep 5 >wanted
-spool produce large orders --where '.n > 20' --grep 5 --resume large.state --settle 0s --after delete
+spool produce large orders --where '.n > 20' --grep 5 --resume large.state --settle 0s --after move=loaded
 spool consume large | cmp - wanted
 [ ! -e orders ] || fail 'the filtered file stays'
 run spool produce large trace --where '.n > 20'

@@ -53,9 +53,9 @@ check() {
 	expect_eq '2=nokey 3=b:fail 4=c:plain' \
 		"$(spool consume dead -J | jq -r '(tostring | capture("dlq.line\\D+(?<n>\\d+)").n) + "=" + .value' | paste -s -d ' ')"
 
-	# A program that buffers, and a file that is deleted only once its results are stored.
+	# A program that buffers, and a file that is moved only once its results are stored.
 	seq 3000 >c.log
-	spool produce buffered c.log --resume c.state --settle 0s --after delete --stream --exec 'sed s/^/n/'
+	spool produce buffered c.log --resume c.state --settle 0s --after move=loaded --stream --exec 'sed s/^/n/'
 	expect_eq 'n2999 n3000 3000' "$(got buffered -n 2) $(spool consume buffered | wc -l)"
 	if [ -e c.log ] || [ -e c.state.results ]; then fail 'a file is left'; fi
 

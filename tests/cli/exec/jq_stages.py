@@ -104,15 +104,15 @@ def test_schema_types_reach_the_program(root):
 
 def test_guards_and_notices(root):
     run = Shell(root)
-    for n, (test, stays) in enumerate([(".n < 9", True), ('.N == "5"', True), ('.n == "6"', False)]):
+    for n, test in enumerate([".n < 9", '.N == "5"', '.n == "6"']):
         run.append(f"{n}.csv", "n,m\n5,1\n")
-        run(f"produce t {n}.csv --input csv --resume {n} --settle 0 --after delete --jq 'select({test}) | .new = 1'")
-        equal(((run.folder / f"{n}.csv").exists(), "strings of digits" in run.said), (stays, n == 0))
-    for pattern, stays in ("x", True), ("a", True), ("a|b", False):
+        run(f"produce t {n}.csv --input csv --resume {n} --jq 'select({test}) | .new = 1'")
+        equal("strings of digits" in run.said, n == 0)
+    for pattern in "x", "a", "a|b":
         run.append(f"{pattern}.log", "a\n\nb\n")
         program = f"""--jq '$value | capture("(?<c>{pattern})")'"""
-        run(f"produce t {pattern}.log --resume {pattern}.state --settle 0 --after delete {program}")
-        equal(((run.folder / f"{pattern}.log").exists(), "no text matches" in run.said), (stays, pattern == "x"))
+        run(f"produce t {pattern}.log --resume {pattern}.state {program}")
+        equal("no text matches" in run.said, pattern == "x")
     for options in ["--where 'now > 0'", "--key-from '$ENV.A'", "--timestamp-from '$timestamp'", "--jq '$offset'"]:
         run(f"produce t 0.csv --resume s {options}", 2)
         assert "cannot use" in run.said, run.said

@@ -26,7 +26,7 @@ stored counts '3 2 partial'
 
 # A finished file arrives byte for byte, whatever the length of its lines.
 head -c 3000000 /dev/zero | tr '\0' x >long
-spool produce bytes long --resume bytes.state --settle 0s --after delete --pipe 'wc -c'
+spool produce bytes long --resume bytes.state --settle 0s --after move=loaded --pipe 'wc -c'
 printf 'title\nab' | gzip >short.gz
 spool produce bytes short.gz --skip-lines 1 --pipe 'wc -c'
 stored bytes '3000000 2'
@@ -72,10 +72,10 @@ expect_status 5
 stored cut ''
 [ ! -e cut.state.results ] || fail 'the output of a failed run keeps its space'
 
-# Unread input is no proof for --after, and ends an endless pipe.
+# Unread input is reported, and ends an endless pipe.
 seq 500000 >many
-run spool produce heads many --resume heads.state --settle 0s --after delete --pipe 'head -n 1'
-expect_err_has 'did not read all' stays
+run spool produce heads many --resume heads.state --pipe 'head -n 1'
+expect_err_has 'read only'
 yes | spool produce heads --pipe 'head -n 2' 2>err
 stored heads '1 y y'
 
@@ -109,9 +109,9 @@ spool produce good a.log --batch 9 --dead-letter dead --pipe 'awk "/2/ { exit 3 
 stored good '1 3'
 stored dead 2
 seq 2 >pair
-run spool produce parts pair --batch 9 --dead-letter dead --resume parts.state --settle 0s --after delete \
+run spool produce parts pair --batch 9 --dead-letter dead --resume parts.state \
 	--pipe 'awk "NR > 1 { exit 3 } 1"'
-expect_err_has 'failed as a whole' stays
+expect_err_has 'failed as a whole'
 
 # One run has all partitions, and each target topic has its own.
 seq 100 | spool produce wide --partitions 4 --partitioner rr

@@ -23,11 +23,11 @@ repeated() {
 	run spool produce "$topic" "$topic/a" --transaction "$@"
 	expect_status 5
 	expect_err_has "'$topic/a' ends inside a JSON value"
-	deliver --settle 0s --after delete "$@"
+	deliver --settle 0s --after move=loaded "$@"
 	expect_status 5
 	expect_err_has 'ends inside a JSON value' "nothing of '$PWD/$topic/a' is stored"
 	printf %b "$first$rest" >"$topic/a"
-	deliver --settle 0s --after delete "$@"
+	deliver --settle 0s --after move=loaded "$@"
 	expect_status 0
 	expect_eq '1 2 ' "$(ids "$topic")" "$first with $*"
 }

@@ -38,7 +38,7 @@ done
 expect_err_has 'warning: ' 'was replaced' --complete
 
 drop() {
-	run spool produce drop --input csv --resume drop.state --settle 0s --after delete "$@"
+	run spool produce drop --input csv --columns id --resume drop.state --settle 0s --after delete "$@"
 	expect_status 0
 }
 drop 'in/*.csv' -q
@@ -50,8 +50,6 @@ for pattern in 'in/*.csv' 'in/*.csv' 'tomorrow/*.csv'; do
 	expect_ok
 done
 echo id,eur >in/b.csv
-drop 'in/*.csv'
-expect_err_has "b.csv' stays"
 drop 'in/*.csv'
 expect_ok
 mkdir share

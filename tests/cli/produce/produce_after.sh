@@ -21,18 +21,16 @@ done
 expect_eq 'k:1 k:1 ' "$(got moved)"
 expect_eq 'old/a old/a.1 ' "$(left in)$(left old)"
 
-# One with a skipped record stays, also in later runs, and so does one that is being written.
-printf 'k:1\nbad\n' >in/bad
+# One that is being written stays.
 printf 'k:2\n' >in/good
 exec 7>in/open
 echo k:3 >&7
 for _ in 1 2; do
-	spool produce kept 'in/*' -K: --on-bad skip --resume kept.state --settle 0s --after delete 2>err 7>&-
-	expect_err_has "in/bad' stays"
-	expect_eq 'in/bad in/open ' "$(left in)"
+	spool produce kept 'in/*' -K: --resume kept.state --settle 0s --after delete 7>&-
+	expect_eq 'in/open ' "$(left in)"
 done
 exec 7>&-
-expect_eq '1 2 3 ' "$(got kept)"
+expect_eq '2 3 ' "$(got kept)"
 
 run spool produce again 'in/**' --resume again.state --settle 0s --after move=in/old
 expect_status 2
@@ -94,11 +92,3 @@ for _ in 1 2; do
 	expect_err_has "a~' is named like an editor's backup" "a' stays"
 done
 expect_eq '1 2 ' "$(got edited)"
-
-# --strict skips nothing, so the corrected file may go.
-mkdir strict
-for line in bad k:2; do
-	printf 'k:1\n%s\n' "$line" >strict/a
-	run spool produce strict 'strict/*' -K: --on-bad skip --strict --resume strict.state --settle 0s --after delete
-done
-expect_eq '1 2 |' "$(got strict)|$(left strict)"

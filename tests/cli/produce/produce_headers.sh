@@ -1,106 +1,76 @@
 #!/bin/sh
-# A job trusts a header that the user has confirmed, and doubts one without any of its usual names.
+# The one check of a table's header, which depends only on the file and the command.
 . "$(dirname "$0")/../common.sh"
 
-scene=0
-day=0
-fresh() {
-	scene=$((scene + 1))
-	t=t$scene
-	mkdir -p "$T/$t/in"
-	cd "$T/$t"
-}
+# load TEXT OPTION..
 load() {
-	run spool produce "$t" 'in/*' --input csv --resume state --transaction --settle 0s "$@"
-}
-# deliver TEXT OPTION..
-deliver() {
-	day=$((day + 1))
-	printf %b "$1" >in/$day
+	printf %b "$1" >table
 	shift
-	load "$@"
-}
-drop() {
-	deliver "$@" --after delete
-}
-# outcome STATUS RECORDS FILES
-outcome() {
-	expect_status "$1"
-	expect_eq "$2" "$(spool consume "$t" | wc -l)" "records of $t"
-	expect_eq "$3" "$(find in -type f | wc -l)" "files of $t"
-}
-follow_hint() {
-	pasted=$(sed -n 's/^hint: .*header, run: //p' "$T/err" | head -n 1)
-	[ -n "$pasted" ] || fail "no hint has a command"
-	run eval "$pasted"
+	run spool produce t table --input csv --report=%v "$@"
 }
 
-# One confirmation covers the other files that were kept, and all later ones.
-for top in 'region,2025' 'Sales\nregion,eur'; do
-	fresh
-	drop "$top\nnorth,1\n"
-	drop "$top\nnorth,2\n"
-	outcome 0 2 2
-	follow_hint
-	drop "$top\nnorth,3\n"
-	expect_ok
-	outcome 0 3 0
+for cell in 17 -1.5 1e9 '"1,250.00"' '$5' 12% 2026-03-04 2026-03 04.03.2026 3/4/26 04-Mar-2026 \
+	2026-03-04T10:00:05Z '2026-03-04 10:00:05.123+01' 10:00 '"7"' ' 8'; do
+	load "name,$cell\nana,1\n"
+	expect_status 5
+	expect_err_has 'line 1' --no-header '--skip-lines 0'
+	expect_out ''
 done
-fresh
-deliver 'region,2025\nnorth,1\n'
-expect_err_has 'looks like data'
-load --skip-lines 0
-deliver 'region,2025\nnorth,2\n'
-expect_ok
-
-for options in '' '--skip-lines 0' '--pipe cat' --strict '--strict --skip-lines 0'; do
-	fresh
+load '2024,name\n1,ana\n'
+expect_status 5
+for cell in 2024 q1 0-14 2023-24 1st e5 May; do
+	load "name,$cell\nana,1\n"
+	expect_ok
+done
+for options in '--skip-lines 0' '--columns name' '--skip-lines 0 --pipe cat'; do
 	# shellcheck disable=SC2086  # a list of words
-	set -- $options
-	for n in 1 2 3; do drop "id,eur\n$n,5\n" "$@"; done
-	drop 'name,city\nana,rome\n' "$@"
-	expect_err_has 'line 1: the header has none'
-	load --after delete "$@"
-	case $options in
-	--strict*) outcome 5 3 1 ;;
-	*) outcome 0 4 1 ;;
-	esac
-	follow_hint
-	outcome 0 4 0
-	drop 'name,city\nbob,oslo\n' "$@"
+	load 'name,17\nana,1\n' $options
 	expect_ok
-	outcome 0 5 0
+	expect_out '{"name":"ana","17":"1"}\n'
 done
+load 'ana,rome\nbob,oslo\n' --columns name
+expect_status 5
+expect_err_has 'the header lacks'
 
-# One shared name is enough, and a job with several headers expects none.
-fresh
-for n in 1 2 3; do drop "id,eur\n$n,5\n"; done
-drop 'usd;ID\n5;4\n' --strict
-drop 'name,city\nana,rome\n' --strict
-outcome 0 5 0
+# Only names in quotes, and those that --columns spells so, keep their blanks.
+load ' a , b," c"\n1, 2,3\n'
+expect_out '{"a":"1","b":" 2"," c":"3"}\n'
+load 'a, b\n1,2\n' --columns ' b:int'
+expect_out '{"a":"1"," b":2}\n'
+printf 'a \t b\n1\t2\n' | spool produce t --input tsv-escaped --columns ' b' --report=%v >out
+expect_out '{"a":"1"," b":"2"}\n'
 
-# Runs count, not files.
-fresh
-for n in 1 2 3; do printf 'id,eur\n%s,5\n' $n >in/a$n; done
-drop 'id,eur\n4,5\n'
-drop 'name,city\nana,rome\n' --strict
-outcome 0 5 0
-
-drop 'id,eur\n1,5\nTotal,5\n'
-expect_err_has 'label of a total'
-drop 'id,eur\n2,6\nTotal,6\n'
+# The first row is read by the general reader, and the others by the fast one.
+padding=$(printf '9;9\\n%.0s' $(seq 30))
+for rows in '1;1.250\n' "1;2\n1;1.250\n$padding" "1;2\n1; -12.345\n$padding"; do
+	load "id;x\n$rows" --columns x:number
+	expect_status 5
+	expect_err_has 'may mean'
+done
+load "id;x\n1;0.125\n1;1.25\n1;1250.125\n$padding" --columns x:number
 expect_ok
-drop 'id,eur\n3,7\n' -v
-expect_err_has "in topic '$t'; columns: 'id', 'eur'"
-drop 'id,eur\n4,8\nbad\n' --on-bad skip
-expect_err_has 'stays, because' '--after move=kept'
 
-# The fixture has had three runs with the confirmed header region,2025.
-fresh
-t=t
+# A rotated log's successor has the same columns, whatever they are called.
+printf 'name,17\nana,1\n' >log.csv
+spool produce log log.csv --input csv --resume log.state --skip-lines 0
+mv log.csv log.csv.1
+printf 'name,17\nbob,2\n' >log.csv
+spool produce log log.csv --input csv --resume log.state
+expect_eq '1 2 ' "$(spool consume log -F '%v{."17"} ')"
+
+mkdir in
+deliver() {
+	printf %b "$2" >"in/$1"
+	run spool produce t 'in/*' --input csv --resume state --transaction --settle 0s --after move=loaded
+}
+# The fixture has had three runs with the header region,2025, by a release that remembered headers.
+spool topics delete t --yes >/dev/null
 spool topics create t >/dev/null
 cp "${script%.sh}.state" state
-drop 'region,2025\nnorth,1\n'
-outcome 0 1 0
-drop '<html>\n<p>Log in</p>\n' --strict
-outcome 5 1 1
+deliver a 'name,city\nana,rome\n'
+expect_ok
+deliver b 'id,eur\n1,5\nTotal,5\n'
+expect_err_has 'label of a total'
+deliver c 'id,eur\n2,6\nTotal,6\n'
+expect_ok
+expect_eq '' "$(ls in)"

@@ -6,7 +6,7 @@ need tar zstd
 
 tar --zstd --no-same-owner -xf "$(dirname "$script")/produce_old_jobs.tar.zst"
 load() {
-	run spool produce -d log t 'in/*.csv' --input csv --resume state --settle 0s --after delete "$@"
+	run spool produce -d log t 'in/*.csv' --input csv --resume state --settle 0s "$@"
 	expect_status 0
 	expect_eq '{"id":"1","name":"ana"} {"id":"2","name":"bob"} ' "$(spool consume -d log t -D ' ')"
 }
@@ -14,13 +14,13 @@ load() {
 cd "$T/file-notes"
 echo 2,bob >>in/a.csv
 load
-expect_err_has 'stays, because an older release'
 grep -q '^note input ' state || fail 'the notes are not converted'
-load
-[ -e in/a.csv ] || fail 'a file is deleted without proof'
 
+# That release has read the file without --columns, so it is only moved.
 cd "$T/input-notes"
 echo 2,bob >>in/a.csv
-load --transaction
-[ ! -e in/a.csv ] || fail 'the proof was lost'
+load --transaction --columns id --after delete
+expect_err_has "a.csv' stays"
+load --transaction --after move=loaded
+expect_eq a.csv "$(ls loaded)"
 expect_eq 'spool commits 1 2' "$(head -n 2 log/spool.commits-* | xargs)"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# --after disposes of a file only with proof that all of it is stored.
+# --after delete needs a load that stores all of the file.
 # ctest: sample
 . "$(dirname "$0")/../common.sh"
 
@@ -17,43 +17,73 @@ load() {
 again() {
 	run spool produce "$t" 'in/*' --resume state --settle 0s --after delete "$@"
 }
-# stays WHY TEXT OPTION..: also in the next run, which has only the state file to go by.
+# refused OPTION..: nothing is stored, and a file that was read like this is never deleted.
+refused() {
+	load "$text" "$@"
+	expect_status 2
+	expect_err_has '--after move'
+	expect_eq '' "$(spool consume "$t" 2>/dev/null)" "records after $*"
+	spool produce "$t" 'in/*' --resume state "$@" 2>/dev/null
+}
+# stays OPTION..: also in the next run, which has only the state file to go by.
 stays() {
-	why=$1
-	shift
-	load "$@"
-	shift
 	for _ in 1 2; do
-		[ -e in/a ] || fail "deleted although $why"
-		expect_eq 1 "$(grep -c "stays, because .*$why" "$T/err")" "reasons for '$why'"
-		again "$@" -v
+		again "$@"
+		expect_status 0
+		expect_err_has "in/a' stays"
+		[ -e in/a ] || fail "in/a of $t is deleted"
 	done
+	run eval "$(sed -n 's/^hint: .*run: //p' "$T/err")"
+	expect_ok
+	expect_eq a "$(ls kept)"
 }
 leaves() {
 	load "$@"
-	expect_status 0
+	expect_ok
 	[ ! -e in/a ] || fail "in/a has stayed: $*"
 }
 
-stays 'bad record was skipped' '{"a":1}\n{"a":x}\n' --input json --on-bad skip
-stays 'no row was stored' 'ana,login\n' --input csv
-stays 'no row was stored' 'a\nb\n' --skip-lines 2
-stays 'header or its quotes' '1,2\n3,4\n' --input csv
-stays 'left out a field' '{"value":"v","price":3}\n' -J
-stays encoding 'caf\0303\0251\n' --encoding WINDOWS-1252
-stays 'dead letter does not have all' 'ok\n0123456789abcdef\n' --max-record-bytes 10 --dead-letter cut
-stays 'did not read all' "$(seq 100000)" --batch 100000 --exec 'head -n 1'
+text='{"value":"a","at":"2026-03-04 10:00:05"}\n'
+for options in '--grep a' '--where .at' '--jq .at' '--exec cat' '--on-bad skip' '--dead-letter dead' \
+	'--skip-lines 1' --skip-existing --skip-doubtful '--timestamp 1h' '--timestamp-from .at' \
+	'--timestamp-format auto' '-K: -k other'; do
+	# shellcheck disable=SC2086  # a list of words
+	refused $options
+	stays
+done
+refused -J
+refused -F '%v\n'
+refused --pipe cat
+refused --config-topic retention.bytes=1M
+again
+expect_status 2
+spool topics alter "$t" -c retention.bytes=-1 >/dev/null
+stays
+text='id,name\n1,ana\n'
+refused --input csv
+stays --input csv --columns id
 
-leaves 'id,name\n1,ana\n\n2,bob\n' --input csv
+# A title is in no record.
+load 'Staff\nid,name\n1,ana\n' --input csv --columns id
+expect_status 5
+spool produce "$t" 'in/*' --resume state --input csv --columns id 2>/dev/null
+stays --input csv --columns id
+
+leaves 'id,name\n1,ana\n\n2,bob\n' --input csv --columns id
+leaves 'id,name\n' --input csv --columns id --skip-lines 0
+leaves '1,ana\n' --input csv --no-header --columns id,name
 leaves '\0357\0273\0277[{"a":1},\n {"a":2}]\n' --input json
-leaves 'a\nb\n' --exec 'cat >/dev/null'
+leaves 'a\n' -K: --on-bad keyless
 leaves ''
-leaves '{"id":1}\n{"id":2,"ratio":NaN}\n{"id":3}\n' --input json --dead-letter lines
-expect_eq '{"id":2,"ratio":NaN}' "$(spool consume lines)"
-stays 'array has no end' '[{"id":4},{"size":"3" nail"},{"id":6}]' --input json --dead-letter elements
-spool consume "$t" elements | grep -qF '{"id":6}' || fail 'the element after a bad one is nowhere'
 
-leaves 'title\nrow\n' --skip-lines 1
+# The mark belongs to a file, not to the job.
+echo a >in/a
+spool produce "$t" 'in/*' --resume state
+echo b >in/b
+spool produce "$t" 'in/*' --resume state --grep x
+echo c >in/c
+again
+expect_eq b "$(ls in)"
 
 # A delivery that had broken off within a record is sent again.
 load ''
@@ -62,7 +92,7 @@ spool produce "$t" 'in/*' --resume state --transaction
 printf 'one\ntwo\nthree\n' >whole
 mv whole in/a
 again --transaction
-expect_err_has 'grew after its unfinished last record' 'stays, because a record of it was stored in two'
+expect_err_has 'grew after its unfinished last record' "in/a' stays"
 
 # Only present names that match are touched, and a renamed bad file blocks nothing.
 load 'k:1\nbad\n' -K:
@@ -95,3 +125,25 @@ expect_eq '' "$(spool consume moved 2>/dev/null)"
 touch -d 2001-01-01 one
 run spool produce recent one --resume recent.state --settle 1h --after delete
 [ -e one ] || fail 'a file that has just changed is deleted'
+
+# A broker's default counts, and a follower learns of a new limit.
+start spool serve -d "$T/served" --listen 127.0.0.1:0 --print-address -c log.retention.bytes=1000000 >address
+eventually 30 grep -q BROKERS address
+b=$(sed -n 's/^BROKERS=//p' address)
+unset SPOOL_DIR
+for at in "-d $T/served" "-b $b"; do
+	# shellcheck disable=SC2086  # a list of words
+	set -- $at
+	load '1\n' "$@"
+	expect_status 2
+	expect_err_has retention.bytes
+	spool topics alter "$t" -c retention.bytes=-1 "$@" >/dev/null
+	start spool produce "$t" 'in/*' -f --resume state --settle 0s --after delete "$@" 2>said
+	eventually 30 test ! -e in/a
+	spool topics alter "$t" -c retention.bytes=1M "$@" >/dev/null
+	echo 2 >a && mv a in
+	finish "$pid" 30
+	expect_status 2
+	spool topics alter "$t" -c retention.bytes=-1 "$@" >/dev/null
+	stays "$@"
+done

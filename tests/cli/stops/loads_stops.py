@@ -143,7 +143,7 @@ def archive_for_command():
 def archive_without_result():
     Path("in.bz2").write_bytes(bz2.compress(b"row 1\n"))
     Path("in.xz").write_bytes(lzma.compress(b"row 2\n"))
-    load = "spool produce t 'in*' --resume job --transaction --settle 0s --after delete --pipe"
+    load = "spool produce t 'in*' --resume job --transaction --settle 0s --after move=done --pipe"
     stopped = stops(f"{load} 'xz -dcf | sed -n /^row/p'", status=5)
     stopped.rerun(status=5)
     stopped.rerun(stopped.option(r"--exclude \S+"))

@@ -68,11 +68,11 @@ def with_hidden_configs():
         get_past(f"-b {address}", FAULTS, PROGRAMS[:1])
 
 
-def hold_results(options=""):
+def hold_results():
     """Leaves results half stored, and lowers the limit below one that is stored and one that is not."""
     lines = [LONG, *map(str, range(200_000)), LONG + "x", "last"]
     Path("in").write_text("".join(line + "\n" for line in lines))
-    stops(f"trap '' XFSZ; ulimit -f 1800; spool produce out in -d served --resume job --pipe cat {options}")
+    stops("trap '' XFSZ; ulimit -f 1800; spool produce out in -d served --resume job --pipe cat")
     run("spool topics alter out -d served -c max.message.bytes=2000")
     return [*lines[:-2], "last"]
 
@@ -106,16 +106,6 @@ def held_result_is_accepted_later():
     assert values("out", "-d served") == [*good[:-1], LONG + "x", "last"]
 
 
-def skipped_held_result_keeps_its_file():
-    after = "--settle 0 --after delete"
-    good = hold_results(after)
-    line = f"spool produce out in -d served --resume job --pipe false {after} {SKIP}"
-    stops(line + " --strict").hint("without --strict")
-    run(line + " || true")
-    assert values("out", "-d served") == good
-    assert Path("in").exists()
-
-
 def dead_letter_fits_its_new_topic():
     # One record is just below the limit, and the other only after compression.
     lines = [LONG[:1850], "a" * 2_000_000]
@@ -138,4 +128,4 @@ def dead_letter_does_not_fit_an_old_topic():
 
 main(held_results_are_counted,
      in_a_directory, on_a_cluster, with_hidden_configs, held_result_is_set_aside, held_result_is_accepted_later,
-     skipped_held_result_keeps_its_file, dead_letter_fits_its_new_topic, dead_letter_does_not_fit_an_old_topic)
+     dead_letter_fits_its_new_topic, dead_letter_does_not_fit_an_old_topic)

@@ -22,9 +22,9 @@ def typed(root, command, status=0):
 
 def follow_hint(root, command):
     said = typed(root, command, 5).stderr
-    hint = re.search(r"hint: .*?(?:(?:use|as in) (--.*)|run: spool (.*))", said)
+    hint = re.search(r"hint: .*?(?:use|as in) (--.*)", said)
     assert hint, said
-    done = typed(root, hint[2] or f"{command} {hint[1]}")
+    done = typed(root, f"{command} {hint[1]}")
     assert "warning" not in done.stderr, done.stderr
     return done.stdout
 
@@ -71,16 +71,6 @@ def test_a_job_continues_within_a_file_and_returns_to_headers(root):
     Path(root, "2.csv").write_bytes(b"title\na,b\n6,7\n")
     typed(root, job)
     equal(rows(root, "t"), [{"a": "1", "b": "2"}, {"a": "3", "column_2": "4", "b": "5"}, {"a": "6", "b": "7"}])
-
-
-def test_the_hint_of_a_drop_folder_renames_only_its_file(root):
-    job = "produce t '*.csv' --input csv --resume state --transaction --settle 0s --after delete"
-    Path(root, "1.csv").write_bytes(b"a,a\n1,2\n")
-    hinted = re.search("run: spool (.*)", typed(root, job, 5).stderr)[1]
-    Path(root, "2.csv").write_bytes(b"b,a\n3,4\n")
-    typed(root, hinted)
-    equal(typed(root, job + " -q").stderr, "")
-    equal(rows(root, "t"), [{"a": "1", "a_2": "2"}, {"b": "3", "a": "4"}])
 
 
 def test_a_job_without_headers_cannot_forget_that(root):

@@ -13,12 +13,12 @@ load() {
 	run spool produce -d log t 'in*' --resume state "$@"
 	expect_status 0
 }
-# stays RECORDS REASON OPTION...
+# stays RECORDS OPTION...
 stays() {
-	count=$1 reason=$2
-	shift 2
+	count=$1
+	shift
 	load --transaction --settle 0s --after delete "$@"
-	expect_err_has 'stays, because' "$reason"
+	expect_err_has 'stays, because'
 	expect_eq "$count" "$(spool consume -d log t | wc -l)"
 	[ -e in ] || fail 'a doubtful file is deleted'
 }
@@ -36,10 +36,11 @@ expect_err_has "in' is gone" '"files_skipped":1'
 [ ! -e state.seen ] || fail 'an empty list stays'
 
 cd "$T/filter"
-stays 1 --where --input csv --columns id:int
+stays 1 --input csv --columns id:int
 
 cd "$T/oversized"
-stays 1000 retention.bytes
+spool topics alter -d log t -c retention.bytes=-1
+stays 1000
 
 cd "$T/letter"
 set -- spool replay -d log src -q --speed max --to-topic out --resume state --dead-letter dead

@@ -58,7 +58,7 @@ class FileLoad {
   [[nodiscard]] WordCounts stored();
   void check_deliveries();
   void check_order();
-  std::string judge(const std::string& last_said);
+  std::string judge();
 
   World& world_;
   const LoadPlan& plan_;
@@ -98,7 +98,8 @@ std::vector<std::string> FileLoad::words(bool follow) const {
   const auto add = [&](auto... more) { (out.emplace_back(more), ...); };
   add(cluster_ ? "-b" : "-d", cluster_ ? kBrokerHost + ":1" : kSourceDir);
   if (plan_.drops())
-    add("--settle", "1s", "--after", plan_.moves ? "move=" + folder_.path() + "/done" : "delete");
+    add("--settle", "1s", "--after",
+        plan_.moves || dead_letters_ ? "move=" + folder_.path() + "/done" : "delete");
   if (plan_.transaction) add("--transaction");
   if (plan_.bad != BadJson::kNoJson) add("--input", "json");
   if (dead_letters_) add("--dead-letter", "dead");
@@ -208,7 +209,7 @@ void FileLoad::check_order() {
   }
 }
 
-std::string FileLoad::judge(const std::string& last_said) {
+std::string FileLoad::judge() {
   world_.pass(Coordinator::kMarkerDelayMaxMs);
   WordCounts least;
   WordCounts most;
@@ -235,8 +236,7 @@ std::string FileLoad::judge(const std::string& last_said) {
   }
   for (const std::string& name : folder_.list())
     if (plan_.drops() &&
-        std::ranges::none_of(senders_, [&](const auto& s) { return s->has_abandoned(name); }) &&
-        last_said.find(name + "' stays, because a dead letter") == std::string::npos)
+        std::ranges::none_of(senders_, [&](const auto& s) { return s->has_abandoned(name); }))
       throw Broken{"--after has left " + name};
   if (ending.empty() && plan_.kind == LoadPlan::Kind::kLogs) check_order();
   return ending.empty() ? "exactly once" : fmt::format("{}", fmt::join(ending, "; "));
@@ -256,12 +256,11 @@ std::string FileLoad::run() {
   world_.trace("the senders stop");
   for (const auto& sender : senders_)
     sender->finish();
-  std::string said;
   for (int i = 0; i < 2; ++i) {
     world_.pass(2 * kSecond);
-    said = run_command(false, false).said;
+    run_command(false, false);
   }
-  return judge(said);
+  return judge();
 }
 
 }  // namespace

@@ -42,19 +42,17 @@ TEST(CountedBadRecords, RollsBackOnlyUnsavedLetters) {
   EXPECT_EQ(tally.unsaved_dead_letters(saved_up_to(5)), 1);
 }
 
-TEST(InputFilter, DoubtsAMissingColumnAndPassesOverBlankLines) {
+TEST(InputFilter, PassesOverBlankLines) {
   FilterOptions options;
   options.where = {".n > 1"};
   const RecordFilter where = must(RecordFilter::make(options));
-  InputFilter filter(where, /*reads_table=*/true, /*has_jq=*/false);
+  InputFilter filter(where);
   const auto test = [&](std::string_view value) {
-    return filter.test({kStart, std::nullopt, value, {}}, "t", nullptr);
+    return filter.test({kStart, std::nullopt, value, {}}, "t");
   };
-  using enum InputFilter::Verdict;
-  EXPECT_EQ(must(test(R"({"n":2})")), kWanted);
-  EXPECT_EQ(must(test(R"({"n":1})")), kFiltered);
-  EXPECT_EQ(must(test(R"({"m":2})")), kFilteredByLikelyTypo);
-  EXPECT_EQ(must(test(" ")), kFiltered);
+  EXPECT_TRUE(must(test(R"({"n":2})")));
+  EXPECT_FALSE(must(test(R"({"n":1})")));
+  EXPECT_FALSE(must(test(" ")));
   EXPECT_FALSE(test("oops"));
 }
 
