@@ -51,6 +51,10 @@ void FileLoader::uncount_repeated(const RecordCounters::Totals& counts) {
 }
 
 Result<FileLoader::Next> FileLoader::load_atomically(TrackedFile& f) {
+  // The last row of a table must be a second old, unless it has a newline.
+  if (reads_tables_ && !options_.settle_given)
+    if (const auto open = open_file(f); open && last_byte(f, **open).value_or('\n') != '\n')
+      if (!wait_until_idle(f)) return Next::kStop;
   TRY_ASSIGN(const bool ready, is_ready_to_load(f));
   if (!ready) return Next::kContinue;
   const TrackedFile before = f;

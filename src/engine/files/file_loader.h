@@ -39,7 +39,8 @@
 
 namespace spool {
 
-/// With --record-start, a record is complete after this long without another line.
+/// With --record-start, a record is complete after this long without another line. So is a table's
+/// last row without a newline, if no process is writing the file.
 inline constexpr std::int64_t kRecordIdleMs = 1000;
 
 /// Serves one attempt of the command, on one thread: call open(), and then run() once.
@@ -176,6 +177,11 @@ class FileLoader {
   void sync_source(TrackedFile& file);
   /// Returns whether the file's writer has finished, and advises the user if that is a guess.
   [[nodiscard]] SettleStatus settle_status(const TrackedFile& file, const OpenFile& open);
+  /// Returns whether the files are tables for which no option says when their last row ends.
+  [[nodiscard]] bool ends_rows_by_age() const { return reads_tables_ && !options_.settle_ms; }
+  /// Without -f, waits until the file's last change is kRecordIdleMs ago. Returns false if the load
+  /// must stop.
+  [[nodiscard]] bool wait_until_idle(const TrackedFile& file);
   /// With -f, makes the file due again after `in_ms`, even if it does not change.
   void check_again(TrackedFile& file, std::int64_t in_ms);
   /// Calls check_again() with the time after which the file may be finished.
@@ -199,6 +205,8 @@ class FileLoader {
   /// Computes the checksums by which a file with no stored text is recognized later. Returns true
   /// if they must be saved.
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
+  /// Returns the last byte of the file's text, or nullopt unless that text is plain and readable.
+  [[nodiscard]] std::optional<char> last_byte(TrackedFile& file, const OpenFile& open);
   /// Decides in advance that the end of a file ends its last record, so that one checkpoint serves
   /// all such files. Returns true if that must be saved.
   [[nodiscard]] bool plan_cut(TrackedFile& file);
@@ -279,6 +287,7 @@ class FileLoader {
 
   const FileOptions& options_;
   const bool whole_;  ///< Each file is one record (--whole).
+  const bool reads_tables_ = options_.framing.mode == FramingOptions::Mode::kCsv;
   const bool decompresses_;
   Framer& framer_;
   // The next five are the interfaces of Parts::sink.

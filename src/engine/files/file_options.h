@@ -21,7 +21,7 @@ struct FileOptions {
   /// - With --settle, it is the given time.
   /// - Otherwise, with --complete or `atomic_files`, it is 0, or one second with -f.
   /// - Otherwise it is nullopt: a file may always grow, so a last line without a newline waits
-  ///   until the file is rotated.
+  ///   until the file is rotated. A table's last row waits only for a second without a writer.
   std::optional<std::int64_t> settle_ms;
   /// The user has given --settle. Time alone may then finish a file whose writers spool cannot see.
   bool settle_given = false;

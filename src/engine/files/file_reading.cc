@@ -36,13 +36,10 @@ std::string_view last_bytes(std::string_view text) {
 /// Returns whether `next` continues a record within which `stored` ends.
 bool splits_record(const FramingOptions& framing, std::string_view stored, std::string_view next) {
   using Mode = FramingOptions::Mode;
-  if (framing.mode != Mode::kDelimiter && framing.mode != Mode::kCsv)
+  if (framing.mode != Mode::kDelimiter)
     return framing.mode == Mode::kFormat && framing.format.ends_with("\\n") &&
            !stored.ends_with('\n');
-  const auto is_between = [&](std::string_view end) {
-    return stored.ends_with(end) || next.starts_with(end);
-  };
-  return !is_between(framing.delimiter) && !(framing.mode == Mode::kCsv && is_between("\r"));
+  return !stored.ends_with(framing.delimiter) && !next.starts_with(framing.delimiter);
 }
 
 }  // namespace
@@ -79,21 +76,29 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   return true;
 }
 
+std::optional<char> FileLoader::last_byte(TrackedFile& f, const OpenFile& open) {
+  const auto text = FileText::open(open, tracker_.decoding(f));
+  Buffer last;
+  if (f.version.size == 0 || !text || !text->plain() ||
+      open.read(f.version.size - 1, 1, last) != 1U)
+    return std::nullopt;
+  return last.text().back();
+}
+
 bool FileLoader::plan_cut(TrackedFile& f) {
   if (numbers_ == nullptr || f.progress == Progress::kRefused || numbers_->is_ahead(f.source))
     return false;
   if (f.forced_end > f.stored.bytes) f.forced_end = 0;
-  const bool time_ends_records = options_.settle_ms || framer_.joins_lines();
+  const bool settles = options_.settle_ms || reads_tables_;
+  const bool time_ends_records = settles || framer_.joins_lines();
   const bool has_new_text = f.version.size > f.stored.bytes;
   if (!time_ends_records || !has_new_text || whole_ || options_.piped) return false;
   const auto open = open_file(f);
-  if (!open) return false;
-  const auto text = FileText::open(**open, tracker_.decoding(f));
-  Buffer last;
-  if (!text || !text->plain() || (*open)->read(f.version.size - 1, 1, last) != 1U) return false;
-  const bool ended = last.text().back() == options_.framing.delimiter.back();
+  const std::optional<char> last = open ? last_byte(f, **open) : std::nullopt;
+  if (!last) return false;
+  const bool ended = last == options_.framing.delimiter.back();
   if (ended ? !framer_.joins_lines() || f.last_change.until_idle(kRecordIdleMs) > 0
-            : !options_.settle_ms || f.gone() || !settle_status(f, **open).finished())
+            : !settles || f.gone() || !settle_status(f, **open).finished())
     return false;
   f.forced_end = f.version.size;
   return true;
@@ -201,16 +206,20 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   if (in_atomic_load() && !r.open.version().value_or(f.version).has_same_text(f.version))
     return changed_since_scan(f);
   if (const auto ended = r.text.end(); !ended) return await_compressed_rest(r, ended.error());
+  const bool has_unended_row = ends_rows_by_age() && has_tail(r) && !f.gone();
   const TextEnding end{
       .follow = options_.follow,
-      .settles = options_.settle_ms.has_value(),
+      .settles = options_.settle_ms || has_unended_row,
       .whole = whole_,
       .immutable = reads_finished() || r.text.compressed(),
       .resumed = f.forced_end > f.stored.bytes && f.forced_end == r.text.position(),
       .has_tail = has_tail(r),
       .deleted = f.gone()};
   std::optional<SettleStatus> finish;
-  if (needs_finish_check(end)) finish = settle_status(f, r.open);
+  if (needs_finish_check(end)) {
+    if (has_unended_row && !wait_until_idle(f)) return Next::kStop;
+    finish = settle_status(f, r.open);
+  }
   TextState state = decide_text_state(end, finish && finish->finished());
   if (state == TextState::kAbandoned) {
     f.open.reset();
@@ -238,9 +247,7 @@ Result<FileLoader::Next> FileLoader::load_tail(Reading& r, const TextEnding& end
   const std::size_t lines = joins ? buffer_.text().rfind('\n') + 1 : 0;
   if (options_.pipes_records && lines > 0 && state == TextState::kOpen && !end.resumed) {
     // Another pass would give the last record a run of its own.
-    if (const std::int64_t ms = f.last_change.until_idle(kRecordIdleMs);
-        !options_.follow && ms > 0 && !control_.pause(steady_ms() + ms + 2, -1))
-      return Next::kStop;
+    if (!wait_until_idle(f)) return Next::kStop;
     // The record may have gone on while the command was reading.
     if (r.open.version().value_or(f.version).size > f.version.size) return Next::kContinue;
   }
@@ -306,13 +313,22 @@ void FileLoader::hold_back(Reading& r, const std::optional<SettleStatus>& finish
     return check_again(f, ends_by_pause ? std::min(idle_in_ms, kRecheckFileMs) : kRecheckFileMs);
   if (options_.follow && idle_in_ms > 0 && (ends_by_pause || !finish))
     return check_again(f, idle_in_ms);
-  if (options_.follow && finish) return await_finish(f, *finish);
+  const bool needs_settle = finish && finish->writers_unseen && ends_rows_by_age();
+  if (options_.follow && finish && !needs_settle) return await_finish(f, *finish);
   if (!options_.follow && last_pass_ != LastPass::kBegun && (ends_by_pause || f.rotated())) {
     last_pass_ = LastPass::kNeeded;
     return;
   }
   if (options_.follow) f.due_ms = TrackedFile::kNever;
   if (!finish) return report_held_back(r);
+  if (needs_settle)
+    return report_once(
+        f, "stalled",
+        {Level::kWarning,
+         fmt::format("'{}': the last row has no newline and is held back, because spool cannot see "
+                     "whether the file is still being written",
+                     f.path),
+         {"--settle DUR stores it once the file has not changed for DUR"}});
   report_once(f, "held",
               {Level::kRoutine, fmt::format("'{}': the {}-byte tail is held back, because the file "
                                             "is still being written or has not settled",
@@ -417,11 +433,15 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   const std::int64_t turn_end =
       f.stored.bytes + std::max(kTurnBytes * (1 + watch_.scan_ms() / kTurnScanMs),
                                 r.text.plain() ? 0 : f.stored.bytes);
-  if (f.stored.bytes > 0) framer_.resume(f.parser_position, f.dialect);
-  if (numbers_ != nullptr) numbers_->select(f.source);
   // The end of the file, and not a delimiter, may have ended the last stored record.
-  bool was_ended = f.stored.bytes > 0 &&
+  bool was_ended = f.stored.bytes > 0 && !reads_tables_ &&
                    (f.forced_end == f.stored.bytes || reads_finished() || r.text.compressed());
+  const bool is_within_row =
+      reads_tables_ && !r.recent.ends_with('\n') && !r.recent.ends_with('\r');
+  if (f.stored.bytes > 0)
+    framer_.resume(is_within_row ? within_csv_row(f.parser_position) : f.parser_position,
+                   f.dialect);
+  if (numbers_ != nullptr) numbers_->select(f.source);
   for (;;) {
     std::size_t got = 0;
     TRY(read_more(r, got));

@@ -49,9 +49,11 @@ finish "$pid" 30
 
 # Only the first run skips, and a table keeps its header.
 mkdir tables
-printf 'a,b\n1,2\nbad\n3,' >tables/1.csv
-spool produce new 'tables/*' --input csv --skip-existing --resume new.state 2>err
-printf '4\n' >>tables/1.csv
+exec 7>tables/1.csv
+printf 'a,b\n1,2\nbad\n3,' >&7
+spool produce new 'tables/*' --input csv --skip-existing --resume new.state 7>&-
+echo 4 >&7
+exec 7>&-
 printf 'a,b\n5,6\n' >tables/2.csv
 spool produce new 'tables/*' --input csv --skip-existing --resume new.state
 expect_eq '{"a":"3","b":"4"} {"a":"5","b":"6"} ' "$(got new)"
