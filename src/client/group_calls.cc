@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "group/commit_witness.h"
 #include "protocol/messages/consumer_groups.h"
 #include "protocol/messages/coordinator.h"
 #include "protocol/messages/group_admin.h"
@@ -21,6 +22,10 @@ namespace {
 
 /// The last version of OffsetCommit that names topics.
 constexpr std::int16_t kCommitByName = 9;
+constexpr std::int16_t kCommitWithRetention = 4;
+/// The last version of OffsetFetch for a single group.
+constexpr std::int16_t kFetchOneGroup = 7;
+constexpr std::int64_t kLongRetentionMs = std::int64_t{3653} * 24 * 3'600'000;
 constexpr std::chrono::milliseconds kElsewherePause{20};
 
 /// DescribeGroups reports a group of the consumer protocol as Dead.
@@ -34,6 +39,59 @@ Result<void> add_consumer_groups(Connection& server, std::vector<ToldGroup>& gro
         dead != groups.end())
       *dead = group;
   return {};
+}
+
+Result<ErrorCode> send_commit(Connection& server, const Committing& who,
+                              const std::vector<OffsetChange>& changes, const TopicId& id,
+                              TopicPartition* at, std::optional<std::int64_t> retention_ms) {
+  kafka::OffsetCommitRequest request;
+  request.group_id = who.group;
+  request.generation_id_or_member_epoch = who.generation;
+  request.member_id = who.member_id;
+  request.retention_time_ms = retention_ms.value_or(-1);
+  std::map<std::string, std::size_t> places;
+  bool by_id = true;
+  for (const OffsetChange& c : changes) {
+    if (!c.offset) continue;
+    const auto [place, is_new] = places.try_emplace(c.at.topic, request.topics.size());
+    if (is_new) {
+      const auto known = id(c.at.topic);
+      by_id = by_id && known;
+      request.topics.push_back({known.value_or(Uuid()), c.at.topic, {}});
+    }
+    request.topics[place->second].partitions.push_back(
+        {c.at.partition.value(), c.offset->value(), c.leader_epoch.value(), c.metadata});
+  }
+  if (request.topics.empty()) return ErrorCode::kNone;
+  TRY(server.send(request, retention_ms ? kCommitWithRetention : by_id ? kNewest : kCommitByName));
+  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetCommitResponse>());
+  for (std::size_t t = 0; t < told.topics.size() && t < request.topics.size(); ++t)
+    for (const auto& p : told.topics[t].partitions) {
+      if (p.error_code == ErrorCode::kNone) continue;
+      *at = {std::string(request.topics[t].name), PartitionId(p.partition_index)};
+      return p.error_code;
+    }
+  return ErrorCode::kNone;
+}
+
+/// Returns the group's offsets, without those that an open transaction may change.
+Result<std::map<TopicPartition, OffsetValue>> fetch_stable_offsets(Connection& server,
+                                                                   const std::string& group) {
+  kafka::OffsetFetchRequest request;
+  request.group_id = group;
+  request.topics.reset();
+  request.require_stable = server.version_of(kafka::ApiKey::kOffsetFetch) >= kFetchOneGroup;
+  TRY(server.send(request, kFetchOneGroup));
+  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetFetchResponse>());
+  std::map<TopicPartition, OffsetValue> out;
+  for (const auto& topic : told.topics)
+    for (const auto& p : topic.partitions) {
+      if (p.error_code != ErrorCode::kNone) continue;
+      OffsetValue& value = out[{std::string(topic.name), PartitionId(p.partition_index)}];
+      value.offset = Offset(p.committed_offset);
+      value.metadata = p.metadata.value_or("");
+    }
+  return out;
 }
 
 }  // namespace
@@ -64,33 +122,22 @@ Result<ErrorCode> ask_coordinator(Connection& server, std::int8_t kind, const st
 Result<ErrorCode> commit_offsets(Connection& server, const Committing& who,
                                  const std::vector<OffsetChange>& changes, const TopicId& id,
                                  TopicPartition* at) {
-  kafka::OffsetCommitRequest request;
-  request.group_id = who.group;
-  request.generation_id_or_member_epoch = who.generation;
-  request.member_id = who.member_id;
-  std::map<std::string, std::size_t> places;
-  bool by_id = true;
-  for (const OffsetChange& c : changes) {
-    if (!c.offset) continue;
-    const auto [place, is_new] = places.try_emplace(c.at.topic, request.topics.size());
-    if (is_new) {
-      const auto known = id(c.at.topic);
-      by_id = by_id && known;
-      request.topics.push_back({known.value_or(Uuid()), c.at.topic, {}});
-    }
-    request.topics[place->second].partitions.push_back(
-        {c.at.partition.value(), c.offset->value(), c.leader_epoch.value(), c.metadata});
+  return send_commit(server, who, changes, id, at, std::nullopt);
+}
+
+Result<ErrorCode> retain_offsets(Connection& server, const Committing& who,
+                                 std::vector<OffsetChange> offsets) {
+  if (who.generation < 0) {
+    TRY_ASSIGN(const auto stored, fetch_stable_offsets(server, who.group));
+    std::erase_if(offsets, [&](const OffsetChange& own) {
+      const auto found = stored.find(own.at);
+      return found == stored.end() || found->second.offset != own.offset ||
+             found->second.metadata != without_witness(own.metadata);
+    });
   }
-  if (request.topics.empty()) return ErrorCode::kNone;
-  TRY(server.send(request, by_id ? kNewest : kCommitByName));
-  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetCommitResponse>());
-  for (std::size_t t = 0; t < told.topics.size() && t < request.topics.size(); ++t)
-    for (const auto& p : told.topics[t].partitions) {
-      if (p.error_code == ErrorCode::kNone) continue;
-      *at = {std::string(request.topics[t].name), PartitionId(p.partition_index)};
-      return p.error_code;
-    }
-  return ErrorCode::kNone;
+  const auto no_id = [](const std::string& /*topic*/) { return std::optional<Uuid>(); };
+  TopicPartition refused;
+  return send_commit(server, who, offsets, no_id, &refused, kLongRetentionMs);
 }
 
 Result<ErrorCode> delete_offsets(Connection& server, const std::string& group,

@@ -43,6 +43,16 @@ using TopicId = std::function<std::optional<Uuid>(const std::string& topic)>;
                                                       const std::vector<OffsetChange>& changes,
                                                       const TopicId& id, TopicPartition* at);
 
+/// Commits offsets again that the group already has, and asks the broker to keep them for ten
+/// years. Kafka deletes those of a group that is idle for offsets.retention.minutes, unless their
+/// latest commit named a retention. Only OffsetCommit 2 to 4 can do that, and KIP-848 groups refuse
+/// them.
+///
+/// A member is fenced by its generation. Nothing fences generation -1, so then each offset is
+/// fetched first, and left alone unless it and its metadata are still the same.
+[[nodiscard]] Result<kafka::ErrorCode> retain_offsets(Connection& server, const Committing& who,
+                                                      std::vector<OffsetChange> offsets);
+
 /// Removes offsets that a group has, those of `changes` without one; kNone where there are none.
 [[nodiscard]] Result<kafka::ErrorCode> delete_offsets(Connection& server, const std::string& group,
                                                       const std::vector<OffsetChange>& changes);

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <climits>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include <utility>
+
+#include <climits>
 
 #include "backend/signals.h"
 #include "base/clock.h"

@@ -168,7 +168,9 @@ Result<bool> DirectoryAdmin::alter_on_broker(const std::string& name,
                                                at.partition.value(), at.topic));
     TRY(check_group_change(written, name));
     TRY_ASSIGN(const ErrorCode removed, client::delete_offsets(server, name, changes));
-    return check_group_change(removed, name);
+    TRY(check_group_change(removed, name));
+    (void)client::retain_offsets(server, {name}, changes);  // The change is made even without it.
+    return {};
   });
 }
 

@@ -30,6 +30,7 @@ constexpr int kPatientLookMs = 100;
 /// A broker serves a new partition only once it is synced, but its files are visible earlier.
 constexpr std::int64_t kNewPartitionServedMs = 60'000;
 constexpr std::int64_t kResetCheckMs = 1000;
+constexpr std::int64_t kRetainSilenceMs = 2000;
 
 std::set<TopicPartition> flat(const client::Share& share) {
   std::set<TopicPartition> out;
@@ -454,6 +455,21 @@ Result<void> GroupSeat::commit_there(const Names& names, const std::vector<Offse
     return fail(told.error());
   }
   return *told == ErrorCode::kNone ? Result<void>() : refused(names, *told, at, still);
+}
+
+void GroupSeat::retain(const std::vector<OffsetChange>& offsets) {
+  client::Committing who{group_};
+  {
+    const std::lock_guard guard(mutex_);
+    if (lost_ || names_.phase == Phase::kLocal || offsets.empty()) return;
+    if (names_.phase == Phase::kMember) who = {group_, names_.generation, names_.member_id};
+  }
+  // A signal may be overdue by now, after the user's program has had its time to finish.
+  client::Connection::Options options;
+  options.timeout_ms = kRetainSilenceMs;
+  if (const auto server = client::connect_local(store_.env().fs, store_.root(), std::move(options));
+      server && *server)
+    (void)client::retain_offsets(**server, who, offsets);
 }
 
 Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const TopicPartition& at,

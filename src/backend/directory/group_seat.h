@@ -72,6 +72,9 @@ class GroupSeat {
                                        const std::vector<OffsetChange>& changes,
                                        const std::function<Result<void>()>& still);
 
+  /// Calls client::retain_offsets() if a server keeps the group, and ignores a failure.
+  void retain(const std::vector<OffsetChange>& offsets);
+
   /// Call before a wait, and before due_in_ms() says how long it may be.
   void watch() { membership_.watch(); }
   void add_fds(std::vector<pollfd>& fds) const;

@@ -9,6 +9,7 @@
 #include "backend/commit_note.h"
 #include "backend/kafka/first_records.h"
 #include "backend/kafka/kafka_backend.h"
+#include "backend/kafka/offset_retainer.h"
 #include "base/percent_encoding.h"
 #include "client/cluster/alter_configs.h"
 #include "client/cluster/consumer_groups.h"
@@ -321,6 +322,8 @@ class KafkaAdmin final : public Admin {
       out[group] =
           record ? verify_offsets(group, *record, updates.at(group).changes) : fail(record.error());
     }
+    for (const auto& [group, changes] : set)
+      if (out.at(group) && !retainer_.retain({group}, changes)) break;
     return out;
   }
 
@@ -578,6 +581,7 @@ class KafkaAdmin final : public Admin {
   remote::Admin requests_;
   std::vector<remote::Node> nodes_;  ///< as of the last topic lookup
   FirstRecords first_records_{backend_.options()};
+  OffsetRetainer retainer_{backend_};
 };
 
 }  // namespace

@@ -322,6 +322,11 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
   const bool by_id = context.header.api_version >= 10;
   const auto metadata_max =
       static_cast<std::size_t>(context.broker.settings().number("offset.metadata.max.bytes"));
+  const TimestampMs received = context.broker.store().env().clock.now();
+  const TimestampMs expire_time =
+      request.retention_time_ms < 0
+          ? kNoTimestamp
+          : received + std::min(request.retention_time_ms, INT64_MAX - received.value());
   std::vector<std::shared_ptr<Partition>> partitions;
   for (const auto& t : request.topics) {
     CommitTopic rows;
@@ -339,6 +344,7 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
       row.change.offset = Offset(p.committed_offset);
       row.change.metadata = p.committed_metadata.value_or("");
       row.change.leader_epoch = Epoch(p.committed_leader_epoch);
+      row.change.expire_time = expire_time;
       if (!row.partition) {
         row.error = missing;
       } else if (row.change.metadata.size() > metadata_max &&

@@ -51,7 +51,8 @@ Result<void> set_offsets(Store& staging, const Groups& wanted) {
       if (const auto old = present.find(at); old == present.end() ||
                                              old->second.offset != value.offset ||
                                              old->second.metadata != value.metadata)
-        changes.push_back({at, value.offset, value.metadata, value.leader_epoch});
+        changes.push_back(
+            {at, value.offset, value.metadata, value.leader_epoch, value.expire_time});
     if (changes.empty()) continue;
     if (!std::exchange(begun, true)) {
       TRY_ASSIGN(const TopicInfo topic, staging.find_topic(std::string(kOffsetsTopic)));
