@@ -7,7 +7,8 @@
 namespace spool {
 
 /// In place of Subscription::discover().
-[[nodiscard]] Result<void> discover_with_group(Backend& backend, const ConsumeOptions& options,
+[[nodiscard]] Result<void> discover_with_group(Backend& backend, Consumer& consumer,
+                                               const ConsumeOptions& options,
                                                Subscription& subscription);
 
 }  // namespace spool

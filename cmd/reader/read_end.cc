@@ -86,15 +86,22 @@ void report_damages(std::int64_t damages, bool and_more) {
                                     damages, times));
 }
 
-int read_status(const ConsumeOptions& options, const EngineContext& engine, std::int64_t damages,
-                bool timed_out, std::int64_t records, std::string_view awaited) {
+int read_status(const ConsumeOptions& options, const EngineContext& engine, bool saves_position,
+                std::int64_t damages, bool timed_out, std::int64_t records,
+                std::string_view awaited) {
   if (const int signal = pending_signal(); signal != 0) die_of(signal);
   engine.counters->check_none_pending();
   if (damages > 0) {
     report_damages(damages, false);
     return status::kDamaged;
   }
-
+  if (saves_position && !options.follow && engine.counters->was_overtaken()) {
+    console().report(
+        {Level::kError,
+         "records were deleted before this job read them; the next run goes on as usual",
+         {"run the job more often, or raise the topic's retention"}});
+    return status::kFailure;
+  }
   if (timed_out) {
     job_pulse::on_idle_timeout();
     console().error(fmt::format("no {} for {} ms", awaited, engine.timeout_ms.value_or(0)));

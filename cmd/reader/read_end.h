@@ -31,9 +31,10 @@ void report_damages(std::int64_t damages, bool and_more);
                                           const EngineContext& engine);
 
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
-/// ends the process, then damage, --timeout and --fail-empty have their status.
+/// ends the process, then damage, lost records, --timeout and --fail-empty have their status. Lost
+/// records fail only a run that `saves_position`, whose next run will not find them again.
 [[nodiscard]] int read_status(const ConsumeOptions& options, const EngineContext& engine,
-                              std::int64_t damages, bool timed_out, std::int64_t records,
-                              std::string_view awaited = "record");
+                              bool saves_position, std::int64_t damages, bool timed_out,
+                              std::int64_t records, std::string_view awaited = "record");
 
 }  // namespace spool

@@ -507,8 +507,9 @@ int ReplayCommand::run() {
   // Unlike in consume, a record that is left out does not restart --timeout.
   const RecordCounters::Totals totals = from_.engine.counters->totals();
   const bool left_out = totals.filtered > totals.dropped || totals.skipped > 0;
-  return read_status(options_.read, from_.engine, damages_, tally_.timed_out, tally_.records,
-                     left_out ? "matching record" : "record");
+  const bool resumes = options_.resume && options_.resume->is_users && !from_.engine.dry_run;
+  return read_status(options_.read, from_.engine, resumes, damages_, tally_.timed_out,
+                     tally_.records, left_out ? "matching record" : "record");
 }
 
 }  // namespace

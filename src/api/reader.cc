@@ -58,6 +58,13 @@ Result<void> Reader::open(const std::string& topic, std::int32_t partition,
   options.read_committed = given["isolation"] != "read_uncommitted";
   options.follow = true;
   options.reporter = directory_->reporter();
+  if (grouped_)
+    options.on_loss = [this](const std::string& /*partition*/, Offset /*from*/, Offset /*to*/,
+                             const std::string& message) {
+      directory_->reporter().warning(message);
+      if (!loss_) loss_ = Error{Errc::kOutOfRange, 0, message};
+      return Result<void>();
+    };
   TRY(check_topic_name(topic));
   TRY_ASSIGN(backend_, directory_->backend(grouped_));
   TRY_ASSIGN(consumer_, backend_->consumer(options));
@@ -197,12 +204,16 @@ Result<void> Reader::start_partitions() {
     TRY_ASSIGN(const Start start, choose_start(*consumer_, *p->fetcher, query));
     TRY(p->open(start.offset, Access::kInterleaved, partitions_.size()));
     if (!std::exchange(p->begun, true)) p->start = start.offset;
-    if (grouped_ && (start.reason == Start::Reason::kLatest || (reset_to_end_ && !p->committed)))
+    const bool skipped_loss =
+        start.reason == Start::Reason::kCommitted && start.offset != p->committed;
+    if (grouped_ && (skipped_loss || start.reason == Start::Reason::kLatest ||
+                     (reset_to_end_ && !p->committed)))
       starts[p->at()] = start.offset;
   }
   unstarted_ = false;
   if (starts.empty()) return {};
-  // Otherwise the next owner would start at a later end, and skip the records between.
+  // Otherwise the next owner would start at a later end, and skip the records between, or it would
+  // report the same loss again.
   const auto done = consumer_->commit(starts, {});
   for (const auto& [at, offset] : starts) {
     if (done) partitions_.at(at.partition).committed = offset;
@@ -247,7 +258,12 @@ Result<bool> Reader::next_batch() {
       return SPOOL_AGAIN;
     }
     TRY(start_partitions());
-    TRY_ASSIGN(const bool found, next_batch());
+    TRY_ASSIGN(const bool found, loss_ ? Result<bool>(false) : next_batch());
+    if (loss_) {
+      if (found) unread_record();
+      leave_batch();
+      return fail(*std::exchange(loss_, std::nullopt));
+    }
     if (found) {
       if (wake_) wake_->wake();
       return SPOOL_OK;
@@ -280,6 +296,14 @@ Result<bool> Reader::next_batch() {
   }
   show_record();
   return SPOOL_OK;
+}
+
+/// Makes the current record the next one to be read, so that no commit passes it.
+void Reader::unread_record() {
+  current_->sought = current_->record().offset;
+  current_->end_when_sought = kNoLimit;
+  current_->close();
+  unstarted_ = true;
 }
 
 void Reader::show_record() {

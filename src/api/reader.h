@@ -71,6 +71,7 @@ class Reader {
   [[nodiscard]] Result<void> start_partitions();
   [[nodiscard]] Result<int> wait_for_record(int timeout_ms);
   [[nodiscard]] Result<bool> next_batch();
+  void unread_record();
   void show_record();
   void leave_batch();
 
@@ -88,6 +89,7 @@ class Reader {
   bool revoking_ = false;      ///< some partition is
   bool revoke_told_ = false;   ///< the caller had its chance to commit
   bool lost_records_ = false;  ///< since the last commit, a partition left with uncommitted records
+  std::optional<Error> loss_;  ///< of deleted records, until read() has returned it
   std::optional<WakeFd> wake_;
   spool_record record_{};
   std::vector<spool_header> headers_;

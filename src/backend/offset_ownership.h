@@ -9,6 +9,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "backend/admin.h"
 #include "group/move_history.h"
@@ -36,6 +39,12 @@ class OffsetOwnership {
   std::int64_t until_move_;
   OffsetsAfter left_by_spool_;
 };
+
+[[nodiscard]] inline bool is_spool_client(std::string_view client_id) {
+  return client_id.starts_with("spool");
+}
+/// Returns the first of the members' client IDs that is not spool's.
+[[nodiscard]] std::optional<std::string> first_foreign_client(const std::vector<std::string>& ids);
 
 /// The offsets with their metadata, as an undo would restore them, but without topic IDs.
 [[nodiscard]] OffsetsBefore restorable_offsets(

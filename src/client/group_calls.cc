@@ -74,26 +74,6 @@ Result<ErrorCode> send_commit(Connection& server, const Committing& who,
   return ErrorCode::kNone;
 }
 
-/// Returns the group's offsets, without those that an open transaction may change.
-Result<std::map<TopicPartition, OffsetValue>> fetch_stable_offsets(Connection& server,
-                                                                   const std::string& group) {
-  kafka::OffsetFetchRequest request;
-  request.group_id = group;
-  request.topics.reset();
-  request.require_stable = server.version_of(kafka::ApiKey::kOffsetFetch) >= kFetchOneGroup;
-  TRY(server.send(request, kFetchOneGroup));
-  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetFetchResponse>());
-  std::map<TopicPartition, OffsetValue> out;
-  for (const auto& topic : told.topics)
-    for (const auto& p : topic.partitions) {
-      if (p.error_code != ErrorCode::kNone) continue;
-      OffsetValue& value = out[{std::string(topic.name), PartitionId(p.partition_index)}];
-      value.offset = Offset(p.committed_offset);
-      value.metadata = p.metadata.value_or("");
-    }
-  return out;
-}
-
 }  // namespace
 
 Result<void> find_coordinator(Connection& server, std::int8_t kind, const std::string& key) {
@@ -125,10 +105,30 @@ Result<ErrorCode> commit_offsets(Connection& server, const Committing& who,
   return send_commit(server, who, changes, id, at, std::nullopt);
 }
 
+Result<std::map<TopicPartition, OffsetValue>> fetch_offsets(Connection& server,
+                                                            const std::string& group, bool stable) {
+  kafka::OffsetFetchRequest request;
+  request.group_id = group;
+  request.topics.reset();
+  request.require_stable =
+      stable && server.version_of(kafka::ApiKey::kOffsetFetch) >= kFetchOneGroup;
+  TRY(server.send(request, kFetchOneGroup));
+  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetFetchResponse>());
+  std::map<TopicPartition, OffsetValue> out;
+  for (const auto& topic : told.topics)
+    for (const auto& p : topic.partitions) {
+      if (p.error_code != ErrorCode::kNone || p.committed_offset < 0) continue;
+      OffsetValue& value = out[{std::string(topic.name), PartitionId(p.partition_index)}];
+      value.offset = Offset(p.committed_offset);
+      value.metadata = p.metadata.value_or("");
+    }
+  return out;
+}
+
 Result<ErrorCode> retain_offsets(Connection& server, const Committing& who,
                                  std::vector<OffsetChange> offsets) {
   if (who.generation < 0) {
-    TRY_ASSIGN(const auto stored, fetch_stable_offsets(server, who.group));
+    TRY_ASSIGN(const auto stored, fetch_offsets(server, who.group, true));
     std::erase_if(offsets, [&](const OffsetChange& own) {
       const auto found = stored.find(own.at);
       return found == stored.end() || found->second.offset != own.offset ||
@@ -200,6 +200,15 @@ Result<std::vector<ToldGroup>> describe_groups(Connection& server,
     }
   }
   TRY(add_consumer_groups(server, out));
+  return out;
+}
+
+Result<std::vector<std::string>> member_client_ids(Connection& server, const std::string& group) {
+  TRY_ASSIGN(const auto groups, describe_groups(server, {group}));
+  std::vector<std::string> out;
+  for (const ToldGroup& described : groups)
+    for (const ToldMember& member : described.members)
+      out.push_back(member.client_id);
   return out;
 }
 

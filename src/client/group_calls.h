@@ -43,6 +43,11 @@ using TopicId = std::function<std::optional<Uuid>(const std::string& topic)>;
                                                       const std::vector<OffsetChange>& changes,
                                                       const TopicId& id, TopicPartition* at);
 
+/// Returns the group's offsets. `stable` leaves out those that an open transaction may change.
+[[nodiscard]] Result<std::map<TopicPartition, OffsetValue>> fetch_offsets(Connection& server,
+                                                                          const std::string& group,
+                                                                          bool stable);
+
 /// Commits offsets again that the group already has, and asks the broker to keep them for ten
 /// years. Kafka deletes those of a group that is idle for offsets.retention.minutes, unless their
 /// latest commit named a retention. Only OffsetCommit 2 to 4 can do that, and KIP-848 groups refuse
@@ -75,6 +80,9 @@ struct ToldGroup {
 };
 [[nodiscard]] Result<std::vector<ToldGroup>> describe_groups(Connection& server,
                                                              const std::vector<std::string>& names);
+/// Returns one ID for each member of the group.
+[[nodiscard]] Result<std::vector<std::string>> member_client_ids(Connection& server,
+                                                                 const std::string& group);
 /// The groups among `names` that use the consumer protocol (KIP-848); `server` is their
 /// coordinator.
 [[nodiscard]] Result<std::vector<ToldGroup>> describe_consumer_groups(

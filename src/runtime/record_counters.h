@@ -138,6 +138,9 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints remedy = {});
 
   [[nodiscard]] Totals totals() const;
+  /// Remembers ConsumerOptions::on_overtaken, for the exit status.
+  void note_overtaken() { overtaken_ = true; }
+  [[nodiscard]] bool was_overtaken() const { return overtaken_; }
   /// Returns whether any record is pending or completed.
   [[nodiscard]] bool has_read_any() const { return counted_read_.get() > 0; }
   /// Aborts if a record is still pending. A command calls it once it has succeeded.
@@ -170,6 +173,7 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   const Reporter reporter_;
   Options options_;
   bool answers_signal_ = false;
+  bool overtaken_ = false;
   bool reported_first_record_ = false;  ///< The reporter knows that this run has read records.
   std::mutex status_mutex_;             ///< It is held while `print_status_` changes or runs.
   std::function<void()> print_status_;

@@ -172,6 +172,25 @@ TEST_P(ApiThreads, CommitsASeekOrAChosenOffset) {
   EXPECT_EQ(take(from), Texts{"d"});
 }
 
+TEST_P(ApiThreads, AGroupLearnsOfLostRecordsOnce) {
+  produce("t", {"a", "b", "c", "d"});
+  Reader from = reader("t", {"group=g"});
+  EXPECT_EQ(take(from, 1), Texts{"a"});
+  OK(spool_commit(from.get()));
+  from.reset();
+  OK(spool_topic_trim(dir_, "t", 0, 2));
+  from = reader("t", {"group=g"});
+  const spool_record* record = nullptr;
+  int result = SPOOL_AGAIN;
+  until([&] { return (result = spool_read(from.get(), 0, &record)) != SPOOL_AGAIN; });
+  FAILS(result, SPOOL_ERROR, "offsets 1 to 1 were deleted");
+  EXPECT_EQ(take(from), (Texts{"c", "d"}));
+  // A program that has exited at the error does not get it again.
+  from.reset();
+  from = reader("t", {"group=g"});
+  EXPECT_EQ(take(from), (Texts{"c", "d"}));
+}
+
 TEST_P(ApiThreads, TrimsAndTakesUnits) {
   OK(spool_topic_create(dir_, "t", 1, List{"retention.ms=7d"}));
   EXPECT_LT(spool_topic_alter(dir_, "t", 0, List{"retention.bytes=7d"}), 0);

@@ -231,6 +231,8 @@ int spool_seek_time(spool_reader* reader, int32_t partition, int64_t timestamp);
  * partitions, so commit what has been processed first. A member must call this regularly, because
  * other members wait for it in a rebalance. Before a member starts a partition, it waits up to 70
  * seconds for a transaction that its previous owner left open.
+ * SPOOL_ERROR: also returned once if records were deleted before the reader's group read them. The
+ * next call continues at the oldest record that is left.
  * SPOOL_DAMAGED: later calls read the other partitions, and repeat the error until the reader seeks
  * past the damage. */
 int spool_read(spool_reader* reader, int timeout_ms, const spool_record** record);

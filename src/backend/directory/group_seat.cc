@@ -457,6 +457,12 @@ Result<void> GroupSeat::commit_there(const Names& names, const std::vector<Offse
   return *told == ErrorCode::kNone ? Result<void>() : refused(names, *told, at, still);
 }
 
+std::vector<std::string> GroupSeat::client_ids() {
+  const auto server = connect();
+  if (!server || !*server) return {};
+  return client::member_client_ids(**server, group_).value_or(std::vector<std::string>());
+}
+
 void GroupSeat::retain(const std::vector<OffsetChange>& offsets) {
   client::Committing who{group_};
   {

@@ -72,6 +72,8 @@ class GroupSeat {
                                        const std::vector<OffsetChange>& changes,
                                        const std::function<Result<void>()>& still);
 
+  /// Returns the client IDs of the members that a server keeps, or none if they cannot be seen.
+  [[nodiscard]] std::vector<std::string> client_ids();
   /// Calls client::retain_offsets() if a server keeps the group, and ignores a failure.
   void retain(const std::vector<OffsetChange>& offsets);
 

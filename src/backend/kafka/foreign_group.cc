@@ -1,11 +1,13 @@
 #include "backend/kafka/foreign_group.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "backend/kafka/kafka_backend.h"
+#include "backend/offset_ownership.h"
 #include "base/shell_words.h"
 #include "client/cluster/session.h"
 #include "client/config/delivery.h"
@@ -19,32 +21,28 @@ constexpr std::int64_t kDescribeMembersMs = 3000;
 
 using ClientIds = std::vector<std::string>;  ///< one for each member
 
-Result<ClientIds> ask_for_members(remote::Session& session, const std::string& group) {
-  TRY_ASSIGN(client::Connection* const coordinator, session.group_coordinator(group));
-  TRY_ASSIGN(const auto groups, client::describe_groups(*coordinator, {group}));
-  ClientIds out;
-  for (const client::ToldGroup& described : groups)
-    for (const client::ToldMember& member : described.members)
-      out.push_back(member.client_id);
-  return out;
-}
-
 /// Shares the consumer's connections, which saves a login at each start.
-Result<ClientIds> members_by_native_client(KafkaBackend& backend, const std::string& group) {
+template <class Ask>
+auto ask_group_coordinator(KafkaBackend& backend, const std::string& group, const Ask& ask)
+    -> std::invoke_result_t<Ask, client::Connection&> {
   backend.limit_native(kDescribeMembersMs);
   TRY_ASSIGN(const auto session, backend.session());
-  auto members = ask_for_members(*session, group);
-  if (!members) session->disconnect();  // a late response must not answer the next request
+  const auto coordinator = session->group_coordinator(group);
+  auto answer = coordinator ? ask(**coordinator) : fail(coordinator.error());
+  if (!answer) session->disconnect();  // a late response must not answer the next request
   backend.limit_native(std::nullopt);
-  return members;
+  return answer;
+}
+
+Result<std::unique_ptr<remote::Client>> open_impatient_client(const KafkaBackend& backend) {
+  auto options = backend.best_effort_options(kDescribeMembersMs);
+  options.overrides.push_back(remote::no_group());
+  return remote::Client::open(remote::Client::Role::kConsumer, std::move(options));
 }
 
 Result<remote::GroupDescription> describe_by_librdkafka(const KafkaBackend& backend,
                                                         const std::string& group) {
-  auto options = backend.best_effort_options(kDescribeMembersMs);
-  options.overrides.push_back(remote::no_group());
-  TRY_ASSIGN(const auto client,
-             remote::Client::open(remote::Client::Role::kConsumer, std::move(options)));
+  TRY_ASSIGN(const auto client, open_impatient_client(backend));
   return remote::only_result(remote::Admin(*client).describe_groups({group}));
 }
 
@@ -68,15 +66,35 @@ Result<bool> has_successor(const KafkaBackend& backend, const std::string& group
   });
 }
 
-bool warn_of_foreign_group(KafkaBackend& backend, const std::string& group) {
-  const auto members = backend.capabilities().native() ? members_by_native_client(backend, group)
+std::vector<std::string> client_ids_in(KafkaBackend& backend, const std::string& group) {
+  const auto ask = [&](client::Connection& server) {
+    return client::member_client_ids(server, group);
+  };
+  const auto members = backend.capabilities().native() ? ask_group_coordinator(backend, group, ask)
                                                        : members_by_librdkafka(backend, group);
+  return members.value_or(ClientIds());
+}
+
+Result<std::map<TopicPartition, OffsetValue>> offsets_before_join(KafkaBackend& backend,
+                                                                  const std::string& group) {
+  const auto ask = [&](client::Connection& server) {
+    return client::fetch_offsets(server, group, false);
+  };
+  if (backend.capabilities().native()) return ask_group_coordinator(backend, group, ask);
+  TRY_ASSIGN(const auto client, open_impatient_client(backend));
+  TRY_ASSIGN(GroupRecord record,
+             remote::only_result(remote::Admin(*client).group_offsets({group})));
+  return std::move(record.offsets);
+}
+
+bool warn_of_foreign_group(const KafkaBackend& backend, const std::string& group,
+                           const std::vector<std::string>& members) {
   const std::string* const own_id = backend.options().settings.find("client.id");
   const auto is_ours = [&](const std::string& id) {
-    return id.starts_with("spool") || (own_id != nullptr && id == *own_id);
+    return is_spool_client(id) || (own_id != nullptr && id == *own_id);
   };
-  if (!members || members->empty() || std::ranges::any_of(*members, is_ours)) return false;
-  const std::string& id = members->front();
+  if (members.empty() || std::ranges::any_of(members, is_ours)) return false;
+  const std::string& id = members.front();
   backend.options().reporter.warning(
       fmt::format("group '{}' is in use by another application (client ID '{}'); joining "
                   "rebalances the group and may take records away from that application",

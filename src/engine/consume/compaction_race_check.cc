@@ -1,6 +1,7 @@
 #include "engine/consume/compaction_race_check.h"
 
-#include <map>
+#include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -59,18 +60,43 @@ std::vector<Diagnostic> compacted_meanwhile(Backend& backend, Consumer& consumer
   return out;
 }
 
-void CompactionRaceCheck::add(const PartitionReader& reader) {
+void CompactionRaceCheck::add(PartitionReader& reader) {
   if (reader.end == kNoLimit || reader.start >= reader.limit()) return;
-  offsets_ += reader.limit() - reader.start;
-  if (reader.until >= reader.end) ends_[reader.at()] = reader.end;
+  expected_ += reader.limit() - reader.start;
+  if (reader.until > reader.end) readers_[reader.at().topic].push_back(&reader);
 }
 
-void CompactionRaceCheck::warn(Backend& backend, Consumer& consumer,
-                               const RecordCounters& counters) const {
-  if (const RecordCounters::Totals totals = counters.totals();
-      totals.read + totals.pending < offsets_)
-    for (const Diagnostic& risk : compacted_meanwhile(backend, consumer, ends_, began_ms_))
-      consumer.options.reporter.report(risk);
+Result<std::vector<PartitionReader*>> CompactionRaceCheck::read_on(std::int64_t records) {
+  const auto by_topic = std::exchange(readers_, {});
+  std::vector<PartitionReader*> out;
+  if (records >= std::exchange(expected_, records)) return out;
+  const bool is_last_round = ++round_ == kCompactionRoundsMax;
+  for (const auto& [topic, readers] : by_topic) {
+    PartitionOffsets ends;
+    for (const PartitionReader* reader : readers)
+      ends[reader->at()] = reader->end;
+    for (const Diagnostic& risk : compacted_meanwhile(backend_, consumer_, ends, began_ms_)) {
+      if (is_last_round) consumer_.options.reporter.report(risk);
+      if (!is_last_round) out.insert(out.end(), readers.begin(), readers.end());
+    }
+  }
+  if (out.empty()) return out;
+  began_ms_ = steady_ms();
+  for (PartitionReader* reader : out)
+    reader->close();
+  TRY(consumer_.load_offsets(fetchers_of(out), {.last_stable = true}));
+  for (PartitionReader* reader : out) {
+    reader->start = reader->end;
+    reader->end = std::max(reader->end, reader->fetcher->last_stable);
+    reader->rewind(reader->start);
+    add(*reader);
+  }
+  return out;
+}
+
+Result<std::vector<PartitionReader*>> CompactionRaceCheck::read_on(const RecordCounters& counters) {
+  const RecordCounters::Totals totals = counters.totals();
+  return read_on(totals.read + totals.pending);
 }
 
 }  // namespace spool

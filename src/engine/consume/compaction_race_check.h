@@ -1,10 +1,13 @@
 #pragma once
-/// Warns when `spool consume` or `spool replay` may have missed keys of a compacted topic.
+/// Makes `spool consume` and `spool replay` read on if they may have missed keys of a compacted
+/// topic.
 ///
 /// Without --follow, a reader stops at the log end that it saw when it began, say offset 100.
 /// Suppose that a key at offset 90 is updated at offset 105. If compaction removes offset 90 before
-/// the reader gets there, the reader sees neither record of the key.
+/// the reader gets there, the reader sees neither record of the key, unless it reads on to the new
+/// end.
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -27,20 +30,36 @@ namespace spool {
                                                           const PartitionOffsets& ends,
                                                           std::int64_t began_ms);
 
-/// Reports the result of compacted_meanwhile(). Construct it before reading, add() each reader, and
-/// call warn() once all of them have reached their ends.
+/// A topic that is compacted during each of this many rounds gets the warning after all.
+inline constexpr int kCompactionRoundsMax = 4;
+
+/// Construct it before reading, and add() each reader. Call read_on() whenever all of them have
+/// reached their ends, until it returns none.
 class CompactionRaceCheck {
  public:
-  /// Remembers the range of a reader that has not begun. Ignores a reader that follows the log or
-  /// has an empty range. A range that stops short of the log end, as with --until, gets no warning.
-  void add(const PartitionReader& reader);
-  /// Prints the warnings. Skips the check if `counters` show as many records as the ranges have
-  /// offsets, because compaction has then removed nothing.
-  void warn(Backend& backend, Consumer& consumer, const RecordCounters& counters) const;
+  /// Borrows both.
+  CompactionRaceCheck(Backend& backend, Consumer& consumer)
+      : backend_(backend), consumer_(consumer) {}
+
+  /// Borrows a reader that has not begun. Ignores one that follows the log, has an empty range, or
+  /// stops at an end that the user has given.
+  void add(PartitionReader& reader);
+  /// Returns whether read_on() has any reader left to check.
+  [[nodiscard]] bool is_open() const { return !readers_.empty(); }
+  /// Returns the readers that may have missed keys. They are closed, and their ranges now go from
+  /// the old end to the new one. `records` counts all that the readers have returned so far. If
+  /// that is one for each offset, compaction has removed nothing.
+  [[nodiscard]] Result<std::vector<PartitionReader*>> read_on(std::int64_t records);
+  /// Does the same with the records that `counters` show.
+  [[nodiscard]] Result<std::vector<PartitionReader*>> read_on(const RecordCounters& counters);
 
  private:
-  PartitionOffsets ends_;
-  std::int64_t offsets_ = 0;  ///< The ranges have this many offsets in all.
+  Backend& backend_;
+  Consumer& consumer_;
+  std::map<std::string, std::vector<PartitionReader*>> readers_;  ///< The key is their topic.
+  /// read_on() gets this count if no offset of the current round lacks its record.
+  std::int64_t expected_ = 0;
+  int round_ = 0;
   std::int64_t began_ms_ = steady_ms();
 };
 

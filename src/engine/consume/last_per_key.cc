@@ -71,13 +71,12 @@ Result<void> LastPerKey::skip_keyless(const PartitionReader& reader) {
 }
 
 Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
-                              const RecordFilter& filter, bool raw_keys) {
+                              const RecordFilter& filter, bool raw_keys,
+                              std::optional<CompactionRaceCheck> race) {
   KeyTable table;
   std::int64_t unselected = 0;
-  for (PartitionReader* reader : readers)
-    reader->fetcher->expect(reader->start, std::min(reader->until, reader->fetcher->last_stable),
-                            Access::kScan);
-  for (std::int32_t number = 0; PartitionReader * reader : readers) {
+  std::int64_t keyless = 0;
+  const auto scan_partition = [&](PartitionReader* reader, std::int32_t number) -> Result<void> {
     const Offset end = std::exchange(reader->end, reader->fetcher->last_stable);
     TRY(reader->open(reader->start, Access::kMerged, 1));
     for (;;) {
@@ -87,6 +86,7 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
         return fail(Errc::kCancelled, "cancelled");
       const RecordView& record = reader->record();
       if (!record.key) {
+        ++keyless;
         TRY(skip_keyless(*reader));
         continue;
       }
@@ -99,7 +99,19 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
     partitions_[reader].end = reader->start = std::max(reader->start, reader->position());
     reader->close();
     reader->end = end;
-    ++number;
+    return {};
+  };
+  for (PartitionReader* reader : readers)
+    if (race) race->add(*reader);
+  for (bool has_more = true; has_more;) {
+    for (PartitionReader* reader : readers)
+      reader->fetcher->expect(reader->start, std::min(reader->until, reader->fetcher->last_stable),
+                              Access::kScan);
+    for (std::int32_t number = 0; PartitionReader * reader : readers)
+      TRY(scan_partition(reader, number++));
+    if (!race) break;
+    TRY_ASSIGN(const auto extended, race->read_on(unselected + keyless));
+    has_more = !extended.empty();
   }
   for (std::deque<KeyEntry> entries = table.take_entries(); !entries.empty(); entries.pop_back())
     if (const KeyEntry& entry = entries.back(); !entry.deleted)

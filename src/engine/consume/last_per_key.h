@@ -5,9 +5,11 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "backend/partition_reader.h"
+#include "engine/consume/compaction_race_check.h"
 #include "engine/consume/record_filter.h"
 #include "runtime/record_counters.h"
 
@@ -23,7 +25,8 @@ class LastPerKey {
 
   /// Finds the newest record of each key in the readers' ranges, up to the last stable offsets.
   /// `readers` are the partitions of one topic. Leaves each reader closed, with its start at the
-  /// first record to print. Returns Errc::kCancelled after a signal.
+  /// first record to print. Returns Errc::kCancelled after a signal. `race`, which must have no
+  /// readers yet, may extend the ranges.
   /// - Within a partition, the highest offset is newest. Between partitions, the greatest
   ///   timestamp.
   /// - A key whose newest record is a tombstone is left out.
@@ -32,7 +35,8 @@ class LastPerKey {
   /// says that keys need no decoding. The caller applies the other filters in the second read. So
   /// if a key's newest record fails --grep, the key is omitted, even if an older record would pass.
   [[nodiscard]] Result<void> scan(const std::vector<PartitionReader*>& readers,
-                                  const RecordFilter& filter, bool raw_keys);
+                                  const RecordFilter& filter, bool raw_keys,
+                                  std::optional<CompactionRaceCheck> race = {});
   /// Returns whether to deliver the reader's current record:
   /// - A record that scan() has read is delivered only if scan() chose it.
   /// - A later record, as with --follow, is delivered if it has a key, even as a tombstone.

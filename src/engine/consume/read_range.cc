@@ -144,6 +144,7 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineCont
   out.control = options.control;
   out.skip_damaged = options.skip_damaged && !engine.counters->strict();
   out.on_loss = std::bind_front(&RecordCounters::lose, engine.counters);
+  out.on_overtaken = std::bind_front(&RecordCounters::note_overtaken, engine.counters);
   out.follow = options.follow;
   out.batch_headers = printer.prints_batch_header();
   out.last_stable = options.format && options.format->find("%|") != std::string::npos;

@@ -94,7 +94,7 @@ Result<bool> GroupOffsetSync::move(const GroupOffsets& offsets,
       std::string metadata = without_kept_token(without_witness(record->offsets.at(at).metadata));
       if (is_replay_metadata(metadata)) metadata.clear();
       // A plain consume may have advanced a group of Kafka Streams, which cannot decode its note.
-      if (is_only_a_time(metadata)) metadata = kOwnMark;
+      if (is_only_a_time(metadata)) metadata = mark_for(metadata);
       if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
       due.push_back({&copy, offset, std::move(metadata)});
     }

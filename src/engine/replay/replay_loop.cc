@@ -139,17 +139,25 @@ Result<bool> ReplayLoop::run(bool merged) {
   std::vector<PartitionReader*> readers;
   for (ReplaySource& s : sources_)
     readers.push_back(&s);
-  TimeMerge merge = merge_by_time(readers, options_.read, decoder_);
-  CompactionRaceCheck compaction_race;
+  std::optional<TimeMerge> merge(merge_by_time(readers, options_.read, decoder_));
+  CompactionRaceCheck compaction_race(*from.backend, *from.consumer);
   for (ReplaySource& s : sources_) {
     compaction_race.add(s);
     if (!merged) s.expect(Access::kScan);
   }
   while (!count_reached()) {
     if (must_stop()) return false;
-    const auto reader = merged ? merge.next() : next_in_order();
+    const auto reader = merged ? merge->next() : next_in_order();
     if (!reader) return fail(read_error(reader.error()));
-    if (*reader == nullptr) break;
+    if (*reader == nullptr) {
+      TRY_ASSIGN(const auto extended, compaction_race.read_on(*engine_.counters));
+      if (extended.empty()) break;
+      merge.emplace(merge_by_time(extended, options_.read, decoder_));
+      for (ReplaySource& s : sources_)
+        s.start = std::max(s.start, s.position());
+      turn_ = sources_.begin();
+      continue;
+    }
     TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
     if (flow == Flow::kStop) return false;
   }
@@ -159,7 +167,6 @@ Result<bool> ReplayLoop::run(bool merged) {
     return fail(topic_deleted(*deleted.begin()));
   for (ReplaySource& s : sources_)
     sources_.advance_to(s, s.position());
-  compaction_race.warn(*from.backend, *from.consumer, *engine_.counters);
   return true;
 }
 

@@ -133,7 +133,6 @@ Result<bool> VerbatimRun::copy_round(bool first) {
 /// Returns whether compaction may have removed keys ahead of the copy, and if so moves the ends so
 /// that the next round copies their newer values. It is only called without -f.
 Result<bool> VerbatimRun::needs_another_round(int round, std::int64_t began_ms) {
-  constexpr int kRoundsMax = 4;
   PartitionOffsets thinned;
   bool bounded = false;
   for (ReplaySource& s : sources_) {
@@ -142,7 +141,7 @@ Result<bool> VerbatimRun::needs_another_round(int round, std::int64_t began_ms) 
     bounded = bounded || s.until != kNoLimit;
   }
   const auto risks = compacted_meanwhile(*from_.backend, consumer_, thinned, began_ms);
-  if (risks.empty() || round == kRoundsMax || bounded || !from_.refused.empty()) {
+  if (risks.empty() || round == kCompactionRoundsMax || bounded || !from_.refused.empty()) {
     for (const Diagnostic& risk : risks)
       consumer_.options.reporter.report(risk);
     return false;

@@ -114,42 +114,53 @@ finish "$pid" 30
 expect_status 0
 expect_eq value "$(spool consume -d held keys -p 1 -n 1)"
 
-# dump DURING COMMAND..
+# dump DURING COMMAND..: all but the first line go to `out`.
 dump() {
 	during=$1
 	shift
 	spool "$@" keys -K: 2>err | {
 		read -r _
 		$during
-		cat >/dev/null
+		cut -c 1-20 >out
 	}
+	expect_err ''
+}
+# printed KEY: how often.
+printed() {
+	grep -c "^$1:" out || true
 }
 append() {
 	echo other:value | spool produce -d "$D" keys -K: -p 1
 }
 dump append consume
-expect_err ''
-dump update consume
-expect_err_has 'updated keys may be missing'
-dump update replay --speed max
-expect_err_has 'updated keys may be missing'
+expect_eq 0 "$(printed other)" 'records beyond the end, without compaction'
+for command in consume 'consume --by-time' 'consume --pipe cat' 'replay --speed max'; do
+	# shellcheck disable=SC2086  # several words
+	dump update $command
+	[ "$(printed key)" -ge 1 ] || fail "$command has missed the key"
+done
 serve_cluster "$D"
 dump true consume -b "$b"
-expect_err ''
+others=$(printed other)
 dump append consume -b "$b"
-expect_err ''
+expect_eq "$others" "$(printed other)" 'records of a segment that the cleaner cannot take'
 # The cleaner can take an update once its segment is closed.
 spool topics alter -b "$b" keys -c segment.bytes=1M >/dev/null
 roll() {
-	seq -f 'other:%0600000g' 3 | spool produce -d "$D" keys -K: -p 1
+	seq -f 'rolled:%0600000g' 3 | spool produce -d "$D" keys -K: -p 1
 }
 dump roll consume -b "$b"
-expect_err_has warning: 'updated keys may be missing'
+[ "$(printed rolled)" -ge 1 ] || fail 'consume has not read on'
+late() {
+	echo late:value | spool produce -d "$D" keys -K: -p 1
+}
 (
 	export SPOOL_NATIVE_CLIENT=off # so the broker cannot be asked
-	dump append consume -b "$b"
-	expect_err_has 'spool: compacted topic'
+	dump late consume -b "$b"
+	expect_eq 1 "$(printed late)" 'records beyond the end, if the broker cannot tell'
 )
 spool topics alter -b "$b" keys -c min.compaction.lag.ms=1h >/dev/null
+dump true consume -b "$b"
+rolled=$(printed rolled)
 dump roll consume -b "$b"
-expect_err ''
+expect_eq "$rolled" "$(printed rolled)" 'records that are too young for the cleaner'

@@ -105,6 +105,22 @@ TEST(OffsetRecords, EveryVersionOfAnOffsetReads) {
             v);
 }
 
+TEST(OffsetRecords, AnExpireTimeIsWrittenWithAndWithoutATopicId) {
+  OffsetValue v;
+  v.offset = Offset(5);
+  v.metadata = "ab";
+  v.commit_time = TimestampMs(9);
+  v.expire_time = TimestampMs(10);
+  EXPECT_EQ(encode_offset_value(v),
+            raw("0001 0000000000000005 0002 6162 0000000000000009 000000000000000a"));
+  v.topic_id = raw("00112233445566778899aabbccddeeff");
+  const std::string tagged =
+      raw("0004 0000000000000005 ffffffff 03 6162 0000000000000009 "
+          "02 00 10 00112233445566778899aabbccddeeff 904e 08 000000000000000a");
+  EXPECT_EQ(encode_offset_value(v), tagged);
+  EXPECT_EQ(must(decode_offset_value(tagged)), v);
+}
+
 TEST(OffsetRecords, GroupsRoundTripAndEveryVersionReads) {
   const GroupValue g = a_group();
   EXPECT_EQ(must(decode_group_value(encode_group_value(g))), g);
