@@ -18,7 +18,7 @@ using Requests = Served<ApiVersionsRequest, MetadataRequest, DescribeConfigsRequ
                         EndTxnRequest, DescribeTransactionsRequest, ProduceRequest,
                         ListOffsetsRequest, OffsetForLeaderEpochRequest, FetchRequest,
                         DescribeProducersRequest, DescribeGroupsRequest, AddOffsetsToTxnRequest,
-                        TxnOffsetCommitRequest, OffsetFetchRequest>;
+                        TxnOffsetCommitRequest, OffsetCommitRequest, OffsetFetchRequest>;
 
 Bytes records_of(const FetchResponse::Partition& row) {
   return std::get<Bytes>(row.records);
@@ -473,13 +473,35 @@ TxnOffsetCommitResponse Cluster::handle(const TxnOffsetCommitRequest& request) {
   return out;
 }
 
+/// Only the repeat at the end of a run comes this way. Member has the other commits.
+OffsetCommitResponse Cluster::handle(const OffsetCommitRequest& request) {
+  Group::Commits offsets;
+  for (const auto& p : request.topics.at(0).partitions)
+    offsets[p.partition_index] = {Offset(p.committed_offset),
+                                  std::string(p.committed_metadata.value_or(""))};
+  ErrorCode error = ErrorCode::kNotCoordinator;
+  if (group.value().node() == node_)
+    error = group->commit({request.generation_id_or_member_epoch, std::string(request.member_id)},
+                          offsets, std::nullopt);
+  if (error == ErrorCode::kNone) world_.reach("offsets repeated for their retention");
+  OffsetCommitResponse out;
+  auto& told = out.topics.emplace_back();
+  told.name = kSourceTopic;
+  for (const auto& [partition, offset] : offsets)
+    told.partitions.push_back({partition, error});
+  return out;
+}
+
 OffsetFetchResponse Cluster::handle(const OffsetFetchRequest& request) {
   OffsetFetchResponse out;
   if (group.value().node() != node_) {
     out.error_code = ErrorCode::kNotCoordinator;
     return out;
   }
-  for (const auto& topic : request.topics.value()) {
+  OffsetFetchRequest::Topic all{kSourceTopic, {}};
+  for (const auto& [partition, commit] : group->committed())
+    all.partition_indexes.push_back(partition);
+  for (const auto& topic : request.topics.value_or(std::vector{all})) {
     auto& told = out.topics.emplace_back();
     told.name = topic.name;
     for (const std::int32_t partition : topic.partition_indexes) {

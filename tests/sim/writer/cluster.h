@@ -67,6 +67,7 @@ class Cluster {
   kafka::DescribeGroupsResponse handle(const kafka::DescribeGroupsRequest& request);
   kafka::AddOffsetsToTxnResponse handle(const kafka::AddOffsetsToTxnRequest& request);
   kafka::TxnOffsetCommitResponse handle(const kafka::TxnOffsetCommitRequest& request);
+  kafka::OffsetCommitResponse handle(const kafka::OffsetCommitRequest& request);
   kafka::OffsetFetchResponse handle(const kafka::OffsetFetchRequest& request);
 
   /// By name, or by id if the name is empty.
