@@ -178,7 +178,9 @@ int run_program(int argc, char** argv) {
   for (const Diagnostic& advice : parsed->advice())
     console().report(advice);
   if (command->name != "serve") LongWait::report_by(console());
-  const int result = run_command(command->name, *parsed);
+  int result = run_command(command->name, *parsed);
+  if (const auto printed = JsonQuery::check_appends(); !printed && result != status::kUsage)
+    result = usage_error(command->name, printed.error());
   if (result == status::kNotFound)
     if (const std::string hint = format_word_hint(*parsed); !hint.empty())
       console().error(hint, {"use -J for JSON"});

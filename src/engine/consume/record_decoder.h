@@ -50,6 +50,7 @@ class RecordDecoder {
                                                              bool may_match = true) {
     TRY_ASSIGN(const Verdict verdict, may_match ? decide(stored) : Verdict::kFiltered);
     if (verdict != Verdict::kWanted) return leave_out(stored, verdict, counted);
+    TRY(JsonQuery::check_appends());
     if (counters_.strict() && strict_check) TRY(check_strictly(stored));
     counters_.count_read();
     return Selection{decoded_};
@@ -64,8 +65,8 @@ class RecordDecoder {
     kBad,      ///< A filter raised an error, or the record is undecodable and is to be skipped.
     kUnknown,  ///< The record is undecodable and is not to be skipped. It might have matched.
   };
-  /// Decodes and filters a record, and counts nothing. Returns an error only if decoding fails for
-  /// a reason other than invalid data, such as an unreachable schema registry.
+  /// Decodes and filters a record, and counts nothing. Returns an error only for a reason other
+  /// than invalid data, such as an unreachable schema registry or a wrong expression.
   [[nodiscard]] Result<Verdict> decide(const FetchedRecord& stored) {
     if ((serdes_.key || serdes_.value) && !stored.batch.control()) return decode(stored);
     decoded_ = &stored.record;
@@ -79,8 +80,9 @@ class RecordDecoder {
   [[nodiscard]] std::optional<schema::Serdes> snapshot() const;
 
  private:
-  [[nodiscard]] Verdict verdict_of(RecordFilter::Outcome outcome) {
+  [[nodiscard]] Result<Verdict> verdict_of(RecordFilter::Outcome outcome) {
     if (outcome) return *outcome ? Verdict::kWanted : Verdict::kFiltered;
+    if (outcome.error().why.code == Errc::kUsage) return fail(outcome.error().why);
     bad_ = std::move(outcome.error());
     return Verdict::kBad;
   }

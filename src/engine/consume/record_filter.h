@@ -36,7 +36,8 @@ class RecordFilter {
 
   /// True if a record is selected, and false if it is filtered out. An error says why the record is
   /// bad, as when --where fails on its value, and names no partition or offset. A tombstone is
-  /// never bad: it is filtered out instead.
+  /// never bad: it is filtered out instead. An error of Errc::kUsage blames the expression instead
+  /// of the record, and must end the command.
   using Outcome = tl::expected<bool, BadRecord>;
   /// Applies all tests to a record of the partition `at`.
   [[nodiscard]] Outcome test(const RecordView& record, const TopicPartition& at) const {

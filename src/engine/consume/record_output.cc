@@ -30,7 +30,12 @@ bool print_record(const RecordContext& context, const JsonResults* results, cons
     if (!output.write_through(*record.value)) return false;
     printer.print_after_value(output.text());
   } else {
+    const std::size_t begin = output.text().size();
     printer.print(context, results, output.text());
+    if (!JsonQuery::check_appends()) {
+      output.text().resize(begin);
+      return false;
+    }
   }
   return true;
 }

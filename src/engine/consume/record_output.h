@@ -19,7 +19,7 @@ inline constexpr std::size_t kLargeValue = std::size_t{1} << 20;
 /// `record` is that record or its decoded form.
 [[nodiscard]] RecordContext record_context(const FetchedRecord& stored, const RecordView& record,
                                            std::int64_t number);
-/// False when writing has failed.
+/// False when writing or JsonQuery::check_appends() has failed.
 [[nodiscard]] bool print_record(const RecordContext& context, const JsonResults* results,
                                 const Printer& printer, Output& output);
 

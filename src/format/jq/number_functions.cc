@@ -64,7 +64,7 @@ Value from_date(Run& run, const Value& in, Arguments) {
 long double seconds_of(Run& run, const Value& in) {
   const auto kind = in.meaning().kind;
   const bool is_time = kind == JsonType::Meaning::kDate || kind == JsonType::Meaning::kTimestamp;
-  if (!is_time) check_units(run, unit_of(in), TimeUnit::kSeconds);
+  if (!is_time) check_units(unit_of(in), TimeUnit::kSeconds);
   return run.number_of(is_time ? from_date(run, in, nullptr) : in);
 }
 

@@ -7,12 +7,18 @@
 
 namespace spool::jq {
 
-/// jq's order, except that 64-bit integers are exact, and that typed strings compare by value with
-/// numbers and with strings of the same form. A typed NaN is unordered.
+/// The order of `sort`. It is jq's, except that 64-bit integers are exact, and that typed strings
+/// compare by value with numbers and with strings of the same form. A typed NaN is unordered.
 [[nodiscard]] std::partial_ordering compare(Run& run, const Value& a, const Value& b);
 [[nodiscard]] inline bool equal(Run& run, const Value& a, const Value& b) {
   return std::is_eq(compare(run, a, b));
 }
+/// What `==`, `!=` and `IN` test. It differs from equal() in that a number equals a string for
+/// which `tonumber` gives its value, also inside arrays and objects. Throws MixedTimeUnits.
+[[nodiscard]] bool equal_by_value(Run& run, const Value& a, const Value& b);
+/// The same for `<`, `<=`, `>` and `>=`. An empty string is less than any number, as null is. A
+/// number and any other text raise an error.
+[[nodiscard]] std::partial_ordering order_by_value(Run& run, const Value& a, const Value& b);
 [[nodiscard]] std::vector<Member> sorted_members(const Value& object);
 
 /// A number, or the one that a typed string compares equal with.

@@ -1,12 +1,12 @@
 #include "format/jq/typed_numbers.h"
 
 #include <array>
+#include <tuple>
 
 #include <fmt/format.h>
 
 #include "format/avro_logical.h"
-#include "format/jq/syntax.h"
-#include "format/jq/variables.h"
+#include "format/jq/operators.h"
 
 namespace spool::jq {
 namespace {
@@ -25,6 +25,7 @@ class NumberType final : public JsonType {
 
 constexpr std::array kUnitNames{"days", "seconds", "milliseconds", "microseconds", "nanoseconds"};
 const NumberType decimal_type{};
+const NumberType record_time_type{};
 const std::array<NumberType, kUnitNames.size()> time_types{};
 
 /// Of a decimal, an integer, or a literal. Beyond the limit for decimals, a number is a double.
@@ -139,6 +140,7 @@ std::optional<std::strong_ordering> exact_order(const Value& a, const Value& b) 
 
 std::optional<TimeUnit> unit_of(const Value& value) {
   if (value.type == nullptr) return std::nullopt;
+  if (value.type == &record_time_type) return TimeUnit::kMilliseconds;
   for (std::size_t i = 0; i < time_types.size(); ++i)
     if (value.type == &time_types[i]) return static_cast<TimeUnit>(i);
   const JsonType::Meaning meaning = value.meaning();
@@ -152,26 +154,32 @@ Value with_unit(Value number, std::optional<TimeUnit> unit) {
   return number;
 }
 
-void check_units(const Run& run, std::optional<TimeUnit> a, std::optional<TimeUnit> b) {
-  if (!a || !b || a == b || run.program->mixed_units.exchange(true)) return;
-  command_settings().reporter.warning(
-      fmt::format("{} mixes a time in {} with one in {}, and converts neither", run.program->option,
-                  kUnitNames.at(static_cast<std::size_t>(*a)),
-                  kUnitNames.at(static_cast<std::size_t>(*b))),
-      {"now and the date functions count seconds: write $timestamp / 1000, or (.field | fromdate) "
-       "for a schema's time"});
+Value record_time(TimestampMs time) {
+  Value out = Value::number(time.value());
+  out.type = &record_time_type;
+  return out;
 }
 
-void check_time_with_text(const Run& run, const Value& number, std::string_view text) {
-  if (run.program->mixed_units.load(std::memory_order_relaxed)) return;
-  const bool is_date =
-      text.size() >= 10 && text[4] == '-' && schema::avro::seconds_from_text(text, true);
-  if ((!unit_of(number) && !is_date) || run.program->mixed_units.exchange(true)) return;
-  command_settings().reporter.warning(
-      fmt::format("{} compares a numeric time with text, which always counts as greater",
-                  run.program->option),
-      {"convert the text with fromdate, which gives seconds: "
-       R"($timestamp / 1000 > ("2026-01-31" | fromdate))"});
+std::string MixedTimeUnits::what() const {
+  return fmt::format("cannot mix a time in {} with one in {}",
+                     kUnitNames.at(static_cast<std::size_t>(first)),
+                     kUnitNames.at(static_cast<std::size_t>(second)));
+}
+
+void check_units(std::optional<TimeUnit> a, std::optional<TimeUnit> b) {
+  if (a && b && a != b) throw MixedTimeUnits{*a, *b};
+}
+
+void check_compared_times(Run& run, const Value& a, const Value& b) {
+  // As seconds these are the years 1973 to 2286, and as milliseconds the first months of 1970.
+  constexpr long double kSecondsMin = 1e8L;
+  constexpr long double kSecondsEnd = 1e10L;
+  if (!a.is(Kind::kNumber) && !b.is(Kind::kNumber)) return;
+  check_units(unit_of(a), unit_of(b));
+  const auto& [time, other] = a.type == &record_time_type ? std::tie(a, b) : std::tie(b, a);
+  if (time.type != &record_time_type || unit_of(other) || time.to_number() < kSecondsEnd) return;
+  if (const auto n = quantity(run, other); n >= kSecondsMin && n < kSecondsEnd)
+    throw MixedTimeUnits{TimeUnit::kMilliseconds, TimeUnit::kSeconds};
 }
 
 }  // namespace spool::jq

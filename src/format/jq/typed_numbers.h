@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <optional>
+#include <string>
 
 #include "format/jq/run.h"
 
@@ -26,9 +27,20 @@ enum class TimeUnit : std::uint8_t { kDays, kSeconds, kMilliseconds, kMicrosecon
 /// Of a time since 1970.
 [[nodiscard]] std::optional<TimeUnit> unit_of(const Value& value);
 [[nodiscard]] Value with_unit(Value number, std::optional<TimeUnit> unit);
-/// Warns once for each program if both units are known, and differ.
-void check_units(const Run& run, std::optional<TimeUnit> a, std::optional<TimeUnit> b);
-/// The same for a number that is compared with text, if either is known to be a time.
-void check_time_with_text(const Run& run, const Value& number, std::string_view text);
+/// The value of `$timestamp`.
+[[nodiscard]] Value record_time(TimestampMs time);
+
+/// Thrown, so that no `try` of the program can catch it: the program is wrong for every record.
+struct MixedTimeUnits {
+  TimeUnit first;
+  TimeUnit second;
+
+  [[nodiscard]] std::string what() const;
+};
+/// Throws if both units are known, and differ.
+void check_units(std::optional<TimeUnit> a, std::optional<TimeUnit> b);
+/// The same for the sides of a comparison, unless both are strings. Beside `$timestamp`, a plain
+/// number such as 1769860800 counts as seconds.
+void check_compared_times(Run& run, const Value& a, const Value& b);
 
 }  // namespace spool::jq

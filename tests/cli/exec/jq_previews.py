@@ -59,9 +59,8 @@ def test_an_int64_is_a_long(root):
 def test_a_numeric_time_is_compared_with_text(root):
     run = Shell(root)
     run("produce in", text='{"at":1769860800,"day":"2026-01-31"}\n' * 2)
-    for test, warnings in ('$timestamp > "noon"', 1), ('.at > "2026-01-31"', 1), (".day < now", 1), (".at < now", 0):
-        run(f"consume in --where '{test}'")
-        equal((test, run.said.count("compares a numeric time with text")), (test, warnings))
+    for test in '$timestamp > "2026-01-31"', '.at > "2026-01-31"', ".day < now":
+        equal((test, run(f"consume in --where '{test}'"), "fromdate" in run.said), (test, [], True))
 
 
 main(globals())

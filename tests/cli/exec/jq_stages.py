@@ -104,10 +104,7 @@ def test_schema_types_reach_the_program(root):
 
 def test_guards_and_notices(root):
     run = Shell(root)
-    for n, test in enumerate([".n < 9", '.N == "5"', '.n == "6"']):
-        run.append(f"{n}.csv", "n,m\n5,1\n")
-        run(f"produce t {n}.csv --input csv --resume {n} --jq 'select({test}) | .new = 1'")
-        equal("strings of digits" in run.said, n == 0)
+    run.append("0.csv", "n,m\n5,1\n")
     for pattern in "x", "a", "a|b":
         run.append(f"{pattern}.log", "a\n\nb\n")
         program = f"""--jq '$value | capture("(?<c>{pattern})")'"""

@@ -17,7 +17,7 @@ JQ = os.environ.get("JQ", "jq")
 # Each <X> becomes a form of that kind: any Expression, or one Number, String, Array, Object, Condition or Path.
 FORMS = {
     "E": """<N> ¦ <S> ¦ <A> ¦ <O> ¦ <C> ¦ <P> ¦ <E>, <E> ¦ <E> | <F> ¦ <E> | <F> ¦ <A>[] ¦ <E> // <E> ¦ select(<C>)
-        ¦ if <E> then <E> elif <C> then <E> else empty end ¦ <E> + <E> ¦ <E> - <E> ¦ <E> < <E> ¦ <E> or <E>
+        ¦ if <E> then <E> elif <C> then <E> else empty end ¦ <E> + <E> ¦ <E> - <E> ¦ <S> < <S> ¦ <E> or <E>
         ¦ <E> as $v | [$v, <E>] ¦ <A> as [$p, $q] | {$p, q: $q} ¦ . as {$n, o: {k: $k}} | [$n, $k] ¦ "<\\(<J>)\\(<J>)"
         ¦ def f(g; $v): [g, $v]; f(<E>; <E>) ¦ def f: if . < 9 then . + 3 | f else . end; .n | f
         ¦ reduce <E> as $v ([]; [$v] + .) ¦ foreach <A>[] as $v (0; . + 1; [$v, .]) ¦ {a: <E>, <S>: <E>}
@@ -28,25 +28,25 @@ FORMS = {
     "F": """length ¦ type ¦ not ¦ keys ¦ add ¦ .[0] ¦ .[-1] ¦ .k ¦ .[] ¦ [.[]?] ¦ [.k?] ¦ .[1:] ¦ .[:-1] ¦ [..]
         ¦ [paths] ¦ flatten ¦ sort ¦ unique ¦ min ¦ max ¦ to_entries ¦ values ¦ scalars ¦ iterables ¦ floor
         ¦ ascii_upcase ¦ explode ¦ map([.]) ¦ map_values(type) ¦ has("k") ¦ contains(.) ¦ tojson | fromjson
-        ¦ any ¦ all""",
+        ¦ any ¦ all ¦ [., 1, "1", {k: 1}] | sort""",
     "N": """.n ¦ 2 ¦ 0.5 ¦ -3 ¦ <N> + <N> * <N> ¦ <N> - <N> - 1 ¦ <N> / 4 ¦ <N> % 3 ¦ -<N> ¦ <A> | length ¦ <S> | length
         ¦ <N> | ceil ¦ <N> | round ¦ <N> | fabs | sqrt ¦ pow(<N>; 2) ¦ <S> | utf8bytelength ¦ .t | todate | fromdate
         ¦ .t | gmtime | mktime | . % 1000 ¦ .n | tostring | tonumber""",
     "S": """.s ¦ "a1, ab" ¦ "k" ¦ <S> + <S> ¦ <S>[1:4] ¦ <S> | ltrimstr("a") ¦ <S> | rtrimstr("b") ¦ <S> | @base64
         ¦ <S> | @base64 | @base64d ¦ <S> | @json ¦ <S> | @sh ¦ [<S>, .n, null] | @csv ¦ [<S>, true] | @tsv
-        ¦ @uri "q=\\(.n)&\\(.t | todate)" ¦ <S> | sub("(?<x>[ab])"; .x + .x) ¦ <S> | gsub("A"; "-"; "i") ¦ <S> * 2
+        ¦ @uri "q=\\(.n)&\\(.t | todate)" ¦ <S> | sub("(?<x>[ab])"; .x + .x) ¦ <S> | gsub("A"; "-"; "i") ¦ .s * 2
         ¦ <S> | explode | implode ¦ [<S>, .n, null] | join("/") ¦ .t | strftime("%a %d %b %Y %j %H") ¦ .x | tojson""",
-    "A": """.a ¦ [] ¦ [<E>] ¦ <A> + <A> ¦ <A> - <A> ¦ <A>[.n:] ¦ <A> | sort_by(type) ¦ <A> | group_by(. > 1)
+    "A": """.a ¦ [] ¦ [<E>] ¦ <A> + <A> ¦ <A> - <A> ¦ <A>[.n:] ¦ <A> | sort_by(type) ¦ <A> | group_by(numbers > 1)
         ¦ <A> | unique_by(type) ¦ <A> | [min_by(type), max_by(type)] ¦ <A> | reverse ¦ <A> | indices(1)
         ¦ <A> | flatten(1) ¦ [<A>, <A>] | transpose ¦ [[.a, .a] | combinations] ¦ <S> / "b" ¦ <O> | keys_unsorted
         ¦ .t | gmtime ¦ .t | todate | strptime("%Y-%m-%dT%H:%M:%SZ") ¦ [paths(type == "string")]""",
     "O": """.o ¦ . ¦ {n, "s"} ¦ <O> + <O> ¦ <O> * {o: <O>} ¦ <O> | with_entries(.key += "_") ¦ INDEX(.a[]; type)
         ¦ <O> | walk(if type == "number" then . + 1 else . end) ¦ setpath(["z", 1]; <N>)
         ¦ delpaths([["a", 0], ["n"]])""",
-    "C": """true ¦ .n > 1 ¦ <N> <= <N> ¦ <A> == <A> ¦ <O> > <O> ¦ <C> and <C> or <C> ¦ <S> | test("^A"; "i")
+    "C": """true ¦ .n > 1 ¦ <N> <= <N> ¦ <A> == <A> ¦ <O> != <O> ¦ <C> and <C> or <C> ¦ <S> | test("^A"; "i")
         ¦ <S> | startswith("a") ¦ <S> | inside("a1, ab") ¦ .n | IN(1, 2) ¦ any(.a[]; . == 1) ¦ <S> | in({k: 1})""",
-    "P": """.n ¦ .x ¦ .o.k ¦ .z.y ¦ .a[1] ¦ .a[] ¦ .o[] ¦ .x.k ¦ .x[0] ¦ <P>, <P> ¦ .a[] | select(. > 1) ¦ .z // .n
-        ¦ getpath(["o", "k"])""",
+    "P": """.n ¦ .x ¦ .o.k ¦ .z.y ¦ .a[1] ¦ .a[] ¦ .o[] ¦ .x.k ¦ .x[0] ¦ <P>, <P> ¦ .a[] | select(numbers > 1)
+        ¦ .z // .n ¦ getpath(["o", "k"])""",
 }
 NEWER = {
     "E": """try <E> catch 0 ¦ <E>? ¦ <P> |= empty ¦ <P> |= <F> ¦ pick(<P>) ¦ if <C> then 1 end ¦ last(<E>) ¦ nth(1; <E>)
@@ -54,7 +54,8 @@ NEWER = {
         ¦ 1 + <N> as $v | [$v] ¦ {a: <N> + 1 | [.]} ¦ .a[1:2] = <E> ¦ .a[:2][] |= [.] ¦ del(.a[1:3], .a[0])
         ¦ .a[<N>] ¦ .s[<N>:<N>] ¦ .s * .n ¦ <S> | [match("(a)(?<x>b)?"; "g") | .offset, .captures[].string]
         ¦ limit(3; .n | repeat(. + 1)) ¦ reduce .a[] as $v (0; select($v)) ¦ IN(<E>; <E>) ¦ .s | sub("a"; "1", "2")""",
-    "F": """abs ¦ trim ¦ ltrim ¦ rtrim ¦ toboolean ¦ ltrimstr("a") ¦ trimstr("a") ¦ index("b") ¦ rindex("a") ¦ reverse
+    "F": """numbers | abs ¦ trim ¦ ltrim ¦ rtrim ¦ toboolean ¦ ltrimstr("a") ¦ trimstr("a") ¦ index("b")
+        ¦ rindex("a") ¦ reverse
         ¦ from_entries ¦ walk(values) ¦ first ¦ last ¦ isnan ¦ finites ¦ getpath(["k", 0]) ¦ del(.k) ¦ del(.[0])""",
     "S": '<S> | @uri ¦ <S> | @uri | @urid ¦ <S> | @html ¦ "abc" | gsub("b*"; "-") ¦ <S> | gsub("^a"; "")',
 }

@@ -128,13 +128,75 @@ def test_mixed_time_units(root):
     run = Shell(root)
     write_schema(run, **{unit: {"type": "long", "logicalType": f"timestamp-{unit}"} for unit in ("millis", "micros")})
     run(f"produce in {AVRO} --timestamp 1577836800", text='{"millis":1000,"micros":3000000}\n' * 2)
-    for program, result, warnings in [
-            ("$timestamp > now - 600", "true", 1), (".micros - .millis", "2999000", 1), (".millis > now", "false", 1),
-            ("$timestamp | todate[:5]", "51969", 1), ("$timestamp / 1000 > now - 600", "false", 0),
-            ("$timestamp > (now - 600) * 1000", "false", 0), ("$timestamp > .millis", "true", 0),
-            (".micros > .millis", "true", 0), ("(.millis | fromdate) < now", "true", 0)]:
-        got = run(f"consume in {AVRO} --jq '{program}'")
-        equal((program, got, run.said.count("warning")), (program, [result] * 2, warnings))
+    for program in ("$timestamp > now - 600", ".micros - .millis", ".millis > now", "$timestamp | todate",
+                    "$timestamp > 1500000000", '"1500000000.1234567" < $timestamp', "try ($timestamp > now) catch 1"):
+        equal((program, run(f"consume in {AVRO} --jq '{program}'", 2)), (program, []))
+    for program, result in [("$timestamp / 1000 > now - 600", "false"), ("$timestamp > (now - 600) * 1000", "false"),
+                            ("$timestamp > .millis", "true"), (".micros > .millis", "true"), ("$timestamp > 0", "true"),
+                            ("(.millis | fromdate) < now", "true"), ("$timestamp - 0 > 2592000000", "true")]:
+        equal((program, run(f"consume in {AVRO} --jq '{program}'"), run.said), (program, [result] * 2, ""))
+
+
+def test_mixed_time_units_end_every_command(root):
+    run = Shell(root)
+    run("produce in --value 1")
+    wrong = "'$timestamp - now'"
+    stage, replay = "consume in -g g --to out --dead-letter dlq", "replay in --speed max --to-topic out"
+    load = "produce out --value 1 --on-bad"
+    for command in (f"consume in --where {wrong}", f"consume in --last 1 --where {wrong}",
+                    "consume in -g g -F '%v{$timestamp - now}'", f"consume in --csv {wrong} --no-header",
+                    "replay in --speed max -F '%v{$timestamp - now}'", f"{stage} --where {wrong}", f"{stage} --jq {wrong}",
+                    f"{stage} --key-from {wrong}", f"{replay} --where {wrong}", f"{replay} --jq {wrong}",
+                    f"{load} skip --where {wrong}", f"{load} skip --jq {wrong}", f"{load} keyless --key-from {wrong}",
+                    f"{load} keyless --timestamp-from {wrong}"):
+        equal((command, run(command, 2)), (command, []))
+        assert "$timestamp / 1000" in run.said, (command, run.said)
+    equal(run("consume out dlq") + run("consume in -g g"), ["1"])
+
+
+def test_numbers_and_strings_compare_as_in_python(root):
+    run, rand = Shell(root), random.Random(int(os.environ.get("SPOOL_SEED", "1")))
+    numbers = ["0", "-1", "7", "9.5", "100", "0.1", "9007199254740993", "89490200001234567890123"]
+    texts = [*numbers, "007", " 7", "+7", "9.50", "1e2", "-0", "9007199254740992", "89490200001234567890124", "", "n/a",
+             "0x10", "NaN"]
+    tests = {"==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt,
+             ">=": operator.ge}
+    rows = [(number, text, rand.random() < 0.5) for number in numbers for text in texts]
+    run("produce in", text="\n".join(f'["{t}",{n}]' if swapped else f'[{n},"{t}"]' for n, t, swapped in rows))
+
+    def expected(sign, number, text, swapped):
+        is_word = text in ("n/a", "0x10", "NaN")
+        if is_word and sign not in ("==", "!="):
+            return "error"
+        pair = [decimal.Decimal(number), decimal.Decimal("-Infinity" if is_word or not text else text)]
+        return json.dumps(tests[sign](*reversed(pair) if swapped else pair))
+
+    programs = [(sign, f".[0] {sign} .[1]") for sign in tests]
+    programs += [("==", ".[1] as $x | .[0] | IN($x)"), ("==", "IN(.[0]; .[1])"), ("<", ".[:1] < .[1:]")]
+    for sign, program in programs:
+        got = run(f"""consume in --jq 'try ({program}) catch "error"'""")
+        for row, result in zip(rows, got, strict=True):
+            equal((program, row, result), (program, row, expected(sign, *row)))
+
+
+def test_what_stays_as_in_jq(root):
+    run = Shell(root)
+    run("produce in -k 5", text='{"n":"5","s":"ab"}')
+    for program, result in [('.n < "10"', "false"), ("[.n, 10] | sort", '[10,"5"]'), ("[.n, 10] | max", "5"),
+                            ("[.n, 5] | unique | length", "2"), (".s * 2", "abab"), ('"0" as $z | $z * 3', "000"),
+                            ("(.n | tonumber) * 2", "10"), (".n * 2", "error"), ("2 * $key", "error"),
+                            (".n *= 2", "error"), ("2 * $rate", "error")]:
+        equal((program, run(f"""consume in --arg rate 3 --jq 'try ({program}) catch "error"'""")), (program, [result]))
+
+
+def test_the_numbers_of_a_schema(root):
+    run = Shell(root)
+    run.append("m.proto", 'syntax = "proto3"; message M { int64 id = 1; }')
+    run("produce in --value-schema m.proto:M", text='{"id":10}')
+    for program, result in [('.id > "9"', "true"), (".id * 2", "20"), ('.id > ""', "true"), ('.id == "x"', "false"),
+                            ('.id < "x"', "error")]:
+        got = run(f"""consume in --value-schema m.proto:M --jq 'try ({program}) catch "error"'""")
+        equal((program, got), (program, [result]))
 
 
 def test_a_filter_that_stores_decoded_records(root):

@@ -22,6 +22,26 @@ PATTERNS = ("^a", "b$", "\\\\d", "^\\\\w+$", "(?i)AB", "a|\u00e9", "^.$", "a(?= 
 FLAGS = '; "i"'
 # As jq 1.7 has it; 1.6 takes one element too many from the generator.
 ANY = "def any(g; c): [first(g | select(c) | 1)] | length > 0; "
+# spool's comparisons, in jq. A generated one is written «a⟨op⟩b».
+COMPARE = """
+def order($a; $b; $orders):
+    def in_turn($x; $y):
+        [first(range([$x, $y] | map(length) | min) as $i | order($x[$i]; $y[$i]; $orders) | select(. != 0)),
+         ($x | length) - ($y | length)][0];
+    ([$a, $b] | map(type)) as $types
+    | if $types == ["string", "number"] then 0 - order($b; $a; $orders)
+      elif $types == ["number", "string"] then
+          if $b == "" then 1
+          else order($a; try ($b | tonumber) catch (if $orders then error("text") else [] end); $orders) end
+      elif $types == ["array", "array"] then in_turn($a; $b)
+      elif $types == ["object", "object"] and ($a | keys) == ($b | keys) then in_turn([$a[$a | keys[]]]; [$b[$b | keys[]]])
+      elif $a < $b then -1 elif $a > $b then 1 else 0 end;
+def compare(a; $op; b):
+    b as $b | a as $a | order($a; $b; $op != "==" and $op != "!=")
+    | {"==": (. == 0), "!=": (. != 0), "<": (. < 0), "<=": (. <= 0), ">": (. > 0), ">=": (. >= 0)}[$op];
+"""
+FOR_JQ = str.maketrans({"«": "compare(", "⟨": '; "', "⟩": '"; ', "»": ")"})
+FOR_SPOOL = str.maketrans("⟨⟩", "  ", "«»")
 NUMBERS = ("0", "1", "-1", "2", "100", "1.5", "-0.25", "9007199254740991")
 
 
@@ -84,7 +104,7 @@ class Generator(random.Random):
     def expression(self, depth):
         text = self.term(depth)
         if self.random() < 0.8:
-            text += f" {self.choice(('==', '!=', '<', '<=', '>', '>='))} {self.term(depth)}"
+            text = f"«{text}⟨{self.choice(('==', '!=', '<', '<=', '>', '>='))}⟩{self.term(depth)}»"
         if self.random() < 0.4:
             text += f" {self.choice(('and', 'or'))} {self.expression(depth)}"
         return text
@@ -100,7 +120,9 @@ def compare(rng, root):
     matches = 0
     expressions = [rng.expression(2) for _ in range(80)]
     expressions += [f"{rng.path()} | {rng.function()}" for _ in range(40)]
-    program = ANY + ",".join(f"map([try (({text}) and true) catch null] | last)" for text in expressions)
+    program = ",".join(f"map([try (({text}) and true) catch null] | last)" for text in expressions)
+    program = ANY + COMPARE + program.translate(FOR_JQ)
+    expressions = [text.translate(FOR_SPOOL) for text in expressions]
     lines = run("jq", "-sc", program, data=data).splitlines()
     for text, results in zip(expressions, map(json.loads, lines), strict=True):
         wanted = {i for i, result in enumerate(results) if result}

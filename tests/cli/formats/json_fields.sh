@@ -45,7 +45,8 @@ expect_eq 9007199254740992 "$(spool consume wide --where '. == 9007199254740992.
 
 printf 'n\n5\n500\n' | spool produce cells --input csv
 run spool consume cells --where '.n > 100'
-expect_err_has 'strings of digits'
+expect_out '{"n":"500"}
+'
 for bad in '' 'test("(")' '.a.' '1 < 2 < 3' '(.a' '.a == "x' '.a andy' 'input' 'map' "\$x" '@nope' \
 	"$(printf '%9999s' '' | tr ' ' '(')"; do
 	run spool consume wide --where "$bad"
