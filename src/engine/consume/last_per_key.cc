@@ -149,6 +149,10 @@ Result<bool> LastPerKey::selects(const PartitionReader& reader, bool scanned, Of
   return false;
 }
 
+bool LastPerKey::has_chosen(const PartitionReader& reader) const {
+  return std::ranges::binary_search(partitions_.at(&reader).offsets, reader.record().offset);
+}
+
 std::int64_t LastPerKey::missed() const {
   std::size_t sum = 0;
   for (const auto& [reader, c] : partitions_)

@@ -45,6 +45,8 @@ class LastPerKey {
   /// the partition's offset below which skipped records are already counted. selects() advances it,
   /// so that a record without a key is not counted twice if it is read again.
   [[nodiscard]] Result<bool> selects(const PartitionReader& reader, bool scanned, Offset& counted);
+  /// Returns whether scan() has chosen the reader's current record.
+  [[nodiscard]] bool has_chosen(const PartitionReader& reader) const;
 
   /// Returns how many of the chosen records selects() has not seen. After a complete read, these
   /// were removed by compaction or retention between the two reads.

@@ -33,13 +33,10 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   return p;
 }
 
-Result<void> Printer::check_fields(const RecordView& record, const JsonResults* results) const {
-  if (!csv_) return {};
-  if (results == nullptr) return csv_->check_fields(record);
-  for (RecordView result = record; const JsonResults::Entry& entry : results->entries) {
-    result.value = results->text_of(entry);
-    TRY(csv_->check_fields(result));
-  }
+Result<void> Printer::admit_fields(const RecordView& record, const JsonResults* results) const {
+  if (results == nullptr) return csv_->admit_fields(record.value.value_or(""));
+  for (const JsonResults::Entry& entry : results->entries)
+    TRY(csv_->admit_fields(results->text_of(entry)));
   return {};
 }
 

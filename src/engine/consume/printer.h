@@ -38,11 +38,9 @@ class Printer {
   [[nodiscard]] std::string heading() const { return csv_ ? csv_->header() : std::string(); }
   /// With --jq, each of the `results` takes the place of the value; else that is null.
   void print(const RecordContext& context, const JsonResults* results, std::string& out) const;
-  /// As CsvView::check_fields().
-  [[nodiscard]] Result<void> check_fields(const RecordView& record,
+  /// As CsvView::admit_fields(), for the value or each of the `results`. Needs needs_objects().
+  [[nodiscard]] Result<void> admit_fields(const RecordView& record,
                                           const JsonResults* results) const;
-  /// As CsvView::warns_of_fields().
-  [[nodiscard]] bool warns_of_fields() const { return csv_ && csv_->warns_of_fields(); }
   /// As CsvView::adopt_columns().
   [[nodiscard]] bool adopt_columns(const Printer& main) {
     return !csv_ || csv_->adopt_columns(*main.csv_);

@@ -160,7 +160,10 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineCont
   out.static_assignment = options.partitions || only_looks;
   out.timeout_ms = engine.timeout_ms;
   out.reporter = engine.reporter;
-  out.on_damage = [&damages, reporter = engine.reporter](const std::string& text) {
+  // Options such as --last-per-key and --csv '*' read a range twice.
+  out.on_damage = [&damages, reporter = engine.reporter,
+                   reported = std::make_shared<std::set<std::string>>()](const std::string& text) {
+    if (!reported->insert(text).second) return;
     reporter.warning(text);
     ++damages;
   };

@@ -23,13 +23,10 @@ std::optional<schema::Serdes> RecordDecoder::snapshot() const {
   return out;
 }
 
-Result<void> RecordDecoder::check_strictly(const FetchedRecord& stored) const {
-  auto complete = strict_check(*decoded_);
-  if (!complete)
-    complete.error().context =
-        fmt::format("{} offset {}: {}; stopping here (--strict)", stored.log.name(),
-                    stored.record.offset.value(), complete.error().context);
-  return complete;
+Result<void> RecordDecoder::apply_check(const FetchedRecord& stored) const {
+  return check(*decoded_).map_error([&](const Error& error) {
+    return error.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()));
+  });
 }
 
 Result<bool> RecordDecoder::selects(const FetchedRecord& stored) {

@@ -29,9 +29,9 @@ class RecordDecoder {
                 RecordCounters& counters)
       : serdes_(std::move(serdes)), filter_(filter), policy_(policy), counters_(counters) {}
 
-  /// Under --strict, select() calls this on each selected record and returns its error. consume
-  /// uses it to stop at a field that `--csv '*'` would leave out.
-  std::function<Result<void>(const RecordView&)> strict_check;
+  /// If set, select() calls this on each selected record, and returns its error. consume uses it to
+  /// stop at a field for which `--csv '*'` has no column.
+  std::function<Result<void>(const RecordView&)> check;
 
   /// The result of select(), valid until the decoder's next call. Both pointers are null if the
   /// record is filtered out or skipped. Otherwise one is set, and the record is counted as read.
@@ -51,7 +51,7 @@ class RecordDecoder {
     TRY_ASSIGN(const Verdict verdict, may_match ? decide(stored) : Verdict::kFiltered);
     if (verdict != Verdict::kWanted) return leave_out(stored, verdict, counted);
     TRY(JsonQuery::check_appends());
-    if (counters_.strict() && strict_check) TRY(check_strictly(stored));
+    if (check) TRY(apply_check(stored));
     counters_.count_read();
     return Selection{decoded_};
   }
@@ -86,7 +86,7 @@ class RecordDecoder {
     bad_ = std::move(outcome.error());
     return Verdict::kBad;
   }
-  [[nodiscard]] Result<void> check_strictly(const FetchedRecord& stored) const;
+  [[nodiscard]] Result<void> apply_check(const FetchedRecord& stored) const;
   [[nodiscard]] Result<Verdict> decode(const FetchedRecord& stored);
   [[nodiscard]] Result<Selection> leave_out(const FetchedRecord& stored, Verdict verdict,
                                             Offset& counted);

@@ -36,7 +36,8 @@ class PrettyView {
 
 /// Prints each record as a CSV row, as in `--csv 'offset,key,.user.name'`. A column is a jq path
 /// into the value, or one of the words key, value, timestamp, topic, partition and offset. The
-/// column `*` expands to one column for each field of the first record's value.
+/// column `*` expands to one column for each field that admit_fields() has seen before the first
+/// row, in the order in which they appeared, unless the field has a column of its own.
 ///
 /// The formula guard puts an apostrophe before a cell that a spreadsheet would run as a formula,
 /// such as =1+2. It leaves negative amounts such as -$1,250.00 alone.
@@ -50,25 +51,21 @@ class CsvView {
   /// command would take the apostrophe for data.
   void report_guard() { reports_guard_ = true; }
   void omit_header() { has_header_ = false; }
-  /// Returns whether there is a `*`. The first append() of a value then decides the columns, and
+  /// Returns whether there is a `*`. The first append() of a value then fixes the columns, and
   /// prints the header before its row.
-  [[nodiscard]] bool learns_columns() const { return star_position_.has_value(); }
+  [[nodiscard]] bool learns_columns() const { return star_end_.has_value(); }
   /// Gives a worker thread's view the columns that `*` has expanded to in `main`, the view of the
-  /// main thread. Returns false if `main` has not expanded `*` yet. Only `main` prints the header
-  /// and warns of fields.
+  /// main thread. Returns false if `main` has not fixed them yet. Only `main` prints the header.
   [[nodiscard]] bool adopt_columns(const CsvView& main);
-  /// Returns whether append() still watches for a field that the first value lacked, and for which
-  /// `*` therefore has no column. append() warns of such a field only once.
-  [[nodiscard]] bool warns_of_fields() const { return star_position_ && !warned_; }
-  /// Returns the header line. The line is empty after omit_header(), or if `*` is not expanded yet.
+  /// Returns the header line. The line is empty after omit_header(), or if `*` is not fixed yet.
   [[nodiscard]] std::string header() const;
   /// Appends the record's row. A path that is null, absent or fails gives an empty cell. A row of
   /// one empty cell is written as "", because CSV readers drop an empty line.
   void append(const RecordContext& context, std::string& out) const;
-  /// Fails with Errc::kInvalid if the value has a field for which there is no column, so that
-  /// --strict can stop there. It checks only once `*` is expanded. The caller adds the partition
-  /// and offset to the error.
-  [[nodiscard]] Result<void> check_fields(const RecordView& record) const;
+  /// With a `*`, call this for each value before append(). It adds a column for each new field.
+  /// Once the columns are fixed, it fails with Errc::kInvalid instead, and the caller adds the
+  /// partition and offset to the error.
+  [[nodiscard]] Result<void> admit_fields(std::string_view json) const;
   /// Reports how many cells were left empty because a path failed or the value was not JSON.
   void report_failures() const;
 
@@ -80,14 +77,15 @@ class CsvView {
     std::string title;
     bool is_member = false;  ///< `path` reads the value's top-level field whose name is `title`.
   };
-  void learn_columns(const RecordContext& context, std::string& out) const;
+  void fix_columns(std::string& out) const;
   void finish_cell(std::size_t begin, std::string& out) const;
 
   mutable std::vector<Column> columns_;
-  std::optional<std::size_t> star_position_;  ///< The columns of `*` begin at this index.
-  /// Once `*` has its columns, this holds the titles of all columns that have a path.
-  mutable std::optional<std::set<std::string, std::less<>>> learnt_;
-  mutable bool warned_ = false;
+  /// With a `*`, its columns lie before this index, and there are `star_columns_` of them.
+  mutable std::optional<std::size_t> star_end_;
+  mutable std::size_t star_columns_ = 0;
+  mutable std::set<std::string, std::less<>> members_;  ///< These fields have a column.
+  mutable bool is_fixed_ = false;
   bool has_header_ = true;
   bool formula_guard_ = true;
   mutable bool reports_guard_ = false;

@@ -2,6 +2,7 @@
 # ctest: threads
 """--csv reads the fields of a record without a query for each, and formats `*` on several threads."""
 
+import csv
 import json
 import os
 import random
@@ -9,6 +10,7 @@ import subprocess
 
 import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, equal, main, spool
+from shell import Shell
 
 NAMES = ['"a"', r'"\u0061"', '"a.b"', '""', r'"q\"\\("', '"é"', '"key"', '"x,y"']
 VALUES = ["null", "true", "false", "0", "-7", "1.50", "1e2", '""', '"null"', '"=1+1"', r'"a\r\n\"b\u00e9"', "[]",
@@ -51,19 +53,42 @@ def test_fields_are_what_a_query_gives(root):
     equal(consume(root, "--no-header", "--csv", ",".join(paths)), want)
 
 
-def test_threads_print_one_header_and_one_warning(root):
+def test_threads_print_one_header_and_every_field(root):
     rows = [{"n": n, "pad": PAD} for n in range(ROWS)]
     rows[9000]["extra"] = rows[11_000]["other"] = 1
     store(root, map(json.dumps, rows))
     # With the filter, the threads start before the first record is printed.
     for first in (0, 5000):
         status, out, err = consume(root, "--csv", "offset,*,.pad[:1]", "--where", f".n >= {first}")
-        assert out.splitlines() == ["offset,n,pad,pad[:1]", *(f"{n},{n},{PAD},x" for n in range(first, ROWS))]
-        assert status == 0 and err.count("leaves out") == 1 and "offset 9000" in err, err
-    status, out, err = consume(root, "--csv", "*", "--strict")
-    assert status != 0 and "offset 9000" in err and out.count("\n") == 9001, err
-    status, out, err = consume(root, "--csv", "*,.extra,.other", "--strict")
-    equal((status, out.count("\n"), err), (0, ROWS + 1, ""))
+        cells = (f"{n},{n},{PAD},{rows[n].get('extra', '')},{rows[n].get('other', '')},x" for n in range(first, ROWS))
+        assert out.splitlines() == ["offset,n,pad,extra,other,pad[:1]", *cells]
+        equal((status, err), (0, ""))
+    for once in ["-f"], ["-g", "g"], ["--offsets-file", f"{root}/offsets"]:
+        status, out, err = consume(root, "--csv", "*", *once)
+        assert status == 5 and "offset 9000" in err and out.count("\n") == 9001, err
+    status, out, err = consume(root, "--csv", "*,.extra,.other", "-g", "g")
+    equal((status, out.splitlines()[0], out.count("\n"), err), (0, "n,pad,extra,other", ROWS - 9000 + 1, ""))
+
+
+def test_the_columns_are_the_fields_of_what_is_printed(root):
+    rng = random.Random(1)
+    for served in False, True:
+        run = Shell(root, served)
+        for topic in "t", "u":
+            values = ({"id": n, f"{topic}{n}": n} for n in range(30))
+            run(f"produce {topic} -J --partitions 3", text="\n".join(json.dumps(
+                {"key": str(rng.randrange(9)), "timestamp": 2 * 10**12 + rng.randrange(999), "value": value})
+                for value in values))
+        run("consume t -g g -c 7")
+        for options in ("t", "t u", "t -n 4", "t u -n 2", "t -n +25", "t --last 3 --where '.id % 2 == 0'", "t -o -2",
+                        "t u --by-time -n 3", "t --last-per-key", "t -p 0 -c 2", "t --grep t1", "t -g g --peek",
+                        "t --jq '{id}, {twice: .id}'", "t --pipe cat", "t -n 4 --pipe cat"):
+            want = [{name: str(cell) for name, cell in json.loads(line).items()} for line in run(f"consume {options}")]
+            table = csv.DictReader(run(f"consume {options} --csv '*'"))
+            got = [{name: cell for name, cell in row.items() if cell} for row in table]
+            equal((options, sorted(got, key=json.dumps), sorted(table.fieldnames), run.said),
+                  (options, sorted(want, key=json.dumps), sorted(set().union(*want)), ""))
+        equal(run("consume t -g h -p 0 -c 1 --jq '{a: 1}, {b: 2}' --csv '*'"), ["a,b", "1,", ",2"])
 
 
 def test_threads_count_each_failure_once(root):

@@ -121,7 +121,7 @@ def test_a_sheet_comes_back(root):
     equal(spool(root, "consume", "t", "--csv", "*", "--no-formula-guard"), sheet)
     equal(spool(root, "consume", "t", "--csv", '.id,."Unit Price",.value'), sheet.replace(b"=", b"'="))
     spool(root, "produce", "t", "--value", '{"id":89490200001234567890,"new":[1234567.123456789012,1.50]}')
-    has(said(root, "consume", "t", "--csv", "offset,*"), "leaves out 'new'")
+    has(spool(root, "consume", "t", "--csv", "offset,*").decode(), "offset,id,Unit Price,value,new\n")
     equal(spool(root, "consume", "t", "-n", "1", "-F", "%v{.id} %v{.new}"),
           b"89490200001234567890 [1234567.123456789012,1.5]")
     for pattern in ['{"id":8'], ['{"id":89{1}4'], ["[1234567.1", "--fixed-strings"]:

@@ -1,0 +1,46 @@
+#include "engine/consume/column_scan.h"
+
+#include "backend/signals.h"
+#include "engine/consume/batch_search.h"
+
+namespace spool {
+namespace {
+
+Result<void> scan_partition_columns(PartitionReader& reader, const SinkContext& context,
+                                    RecordDecoder& decoder, const LastPerKey& last_per_key) {
+  const LiteralSet& required = context.filter.required();
+  const bool searches = !required.empty() && !context.options.schemas.any();
+  BatchSearch search(required);
+  for (std::int64_t left = context.options.count.value_or(INT64_MAX); left > 0;) {
+    if (reader.between_batches()) {
+      if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
+      search = BatchSearch(required);
+    }
+    if (!reader.next().value_or(false)) break;
+    const RecordIterator* const rest = searches ? reader.rest_of_batch() : nullptr;
+    if (rest != nullptr && !search.may_match(reader.record(), *rest)) continue;
+    if (context.options.last_per_key && !last_per_key.has_chosen(reader)) continue;
+    TRY_ASSIGN(const auto verdict, decoder.decide(reader));
+    if (verdict != RecordDecoder::Verdict::kWanted) continue;
+    TRY(context.printer.admit_fields(decoder.decoded(), context.filter.results()));
+    --left;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> scan_columns(const SinkContext& context, RecordDecoder& decoder,
+                          const LastPerKey& last_per_key) {
+  for (PartitionReader& reader : context.subscription.partitions())
+    reader.expect(Access::kScan);
+  for (PartitionReader& reader : context.subscription.partitions()) {
+    if (reader.open(reader.start, Access::kMerged, 1))
+      TRY(scan_partition_columns(reader, context, decoder, last_per_key));
+    reader.close();
+    reader.rewind(reader.start);
+  }
+  return {};
+}
+
+}  // namespace spool
