@@ -68,6 +68,8 @@ class Args {
   [[nodiscard]] std::optional<std::string> value(OptionName name) const;
   /// All values in order.
   [[nodiscard]] std::vector<std::string> list(OptionName name) const;
+  /// All values of a repeatable option, separated by commas.
+  [[nodiscard]] std::optional<std::string> joined(OptionName name) const;
   /// Of a file that an option stands for. It was read once, so it may be a pipe.
   [[nodiscard]] const std::string& contents(const std::string& file) const {
     return contents_.at(file);

@@ -42,6 +42,8 @@ Result<TopicChange> read_change(const TopicsCall& call) {
   if (const auto p = call.args.value("partitions")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partitions", *p, 1, kPartitionsMax));
     change.partitions = static_cast<std::int32_t>(n);
+    if (call.args.list("partitions").size() > 1)
+      console().advice("-p (--partitions) is given more than once, and only the last value counts");
   }
   return change;
 }

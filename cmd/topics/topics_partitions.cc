@@ -10,12 +10,12 @@
 namespace spool {
 
 Result<void> check_partitions_option(const TopicsCall& call) {
-  if (const auto partitions = call.args.value("partitions")) TRY(parse_partitions(*partitions));
+  if (const auto partitions = call.args.joined("partitions")) TRY(parse_partitions(*partitions));
   return {};
 }
 
 Result<std::vector<PartitionId>> chosen_partitions(const TopicsCall& call, const TopicInfo& topic) {
-  const auto list = call.args.value("partitions");
+  const auto list = call.args.joined("partitions");
   if (!list) return topic.partitions;
   TRY_ASSIGN(auto wanted, parse_partitions(*list));
   for (const PartitionId p : wanted)

@@ -178,6 +178,9 @@ PartitionId TopicProducer::fold(PartitionId named) {
 Result<void> TopicProducer::check(const ProducerRecord& record, std::string_view key_hint) {
   if (!record.key && needs_key_ && (!renew_before_refusing() || needs_key_))
     return fail(missing_key(info_.name, key_hint));
+  if (record.timestamp == TimestampMs(0) && !keeps_timestamp_zero())
+    return fail(Errc::kInvalid, "librdkafka would replace the timestamp 0 by the current time",
+                {"use the timestamp 1, or the native client; -v shows why it is not used"});
   if (fits(record)) return {};
   const auto limit = info_.config.max_message_bytes().value_or(0);
   return fail(
@@ -203,7 +206,8 @@ Result<void> TopicProducer::check_timestamp(TimestampMs timestamp) {
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                                           std::optional<PartitionId> named,
                                           const Remedies& remedies) {
-  if ((!record.key && needs_key_) || record.bytes() > record_bytes_max_)
+  if ((!record.key && needs_key_) || record.bytes() > record_bytes_max_ ||
+      record.timestamp == TimestampMs(0))
     TRY(check(record, remedies.key));
   return choose(record, named, remedies.partition);
 }

@@ -2,10 +2,8 @@
 /// Patterns for --grep, --regex, --key and --header: extended regular expressions as grep -E has
 /// them, and patterns of the shell.
 ///
-/// Both know the characters of the user's locale (LC_ALL, LC_CTYPE, LANG), and nothing else of the
-/// program does. Where UTF-8 is expected, a text that is none is taken byte by byte: no record gets
-/// lost for a byte in it. A NUL byte is a character as others are. The locale is loaded by the
-/// first pattern.
+/// Both work on UTF-8, whatever the user's locale is. A text that is not UTF-8 is taken byte by
+/// byte: no record gets lost for a byte in it. A NUL byte is a character as others are.
 ///
 /// The library takes a letter behind an unknown backslash as it stands, so that \d would find the
 /// letter d: that is refused here.
@@ -72,6 +70,6 @@ class Regex {
 };
 
 /// fnmatch(3).
-[[nodiscard]] bool glob_matches(const std::string& glob, std::string_view text);
+[[nodiscard]] bool glob_matches(const std::string& glob, std::string_view text, int flags = 0);
 
 }  // namespace spool

@@ -114,7 +114,7 @@ class LibrdkafkaSender final : public Sender {
   std::optional<remote::RefusalSearch> search_;  ///< if the native client cannot trace a refusal
   std::vector<remote::Stored> stored_;
   std::vector<std::unique_ptr<LibrdkafkaTopic>> topics_;
-  Result<void> status_;  ///< of replacing the instance
+  Result<void> status_;  ///< an error that the instance does not know, as of replacing it
   remote::SendWindow window_;
   std::size_t unpaced_bytes_ = 0;
   bool expects_zstd_ = false;       ///< in the next transaction
@@ -130,11 +130,13 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
       : owner_(owner), handle_(handle) {}
 
   bool add(PartitionId partition, const ProducerRecord& r) override {
-    if (r.timestamp == TimestampMs(0) && !std::exchange(warned_, true))
-      owner_.client_.reporter.warning(fmt::format("topic '{}': records with timestamp 0 get the "
-                                                  "current time, because librdkafka cannot send 0",
-                                                  handle_.name),
-                                      {"use the timestamp 1 instead"});
+    // TopicProducer::check() refuses such a record as a bad one, but not every caller uses that.
+    if (r.timestamp == TimestampMs(0)) {
+      owner_.status_ =
+          fail(Errc::kInvalid,
+               fmt::format("topic '{}': librdkafka cannot send the timestamp 0", handle_.name));
+      return false;
+    }
     if (!prepare_codec(r)) return false;
     const std::size_t bytes = r.bytes();
     const bool alone =
@@ -159,6 +161,7 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
     return taken && owner_.pace(taken->bytes) ? taken : std::nullopt;
   }
 
+  bool keeps_timestamp_zero() const override { return false; }
   bool expect(const ProducerRecord& record) override {
     const std::size_t bytes = record.bytes();
     if (owner_.options_.resume) return owner_.make_room(bytes);
@@ -225,7 +228,6 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
   remote::Producer::Topic& handle_;
   std::int64_t committed_records_ = 0;
   std::size_t limit_ = 0;  ///< of a batch
-  bool warned_ = false;
   bool has_zstd_ = false;
 };
 

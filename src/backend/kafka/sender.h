@@ -43,6 +43,8 @@ class Sender {
     [[nodiscard]] virtual bool add_batch(PartitionId /*partition*/, Bytes /*batch*/) {
       return false;
     }
+    /// If not, add() must not get a record with the timestamp 0.
+    [[nodiscard]] virtual bool keeps_timestamp_zero() const { return true; }
     /// Announces a record that will be added once a transaction has begun.
     [[nodiscard]] virtual bool expect(const ProducerRecord& /*record*/) { return true; }
     /// The topic has other configs now.

@@ -18,7 +18,7 @@ enum class PropertyRole : std::uint8_t {
 
 enum class NativeSupport : std::uint8_t {
   kHonoured,  ///< or replaced with a warning, as for librdkafka
-  kUnneeded,  ///< it has no effect, is a default, or tunes refreshing, reconnecting or logging
+  kUnneeded,  ///< it has no effect, is a default, or tunes buffers, reconnecting or logging
   kMissing,   ///< it selects librdkafka
 };
 

@@ -73,8 +73,8 @@ class RecordFilter {
   [[nodiscard]] const LiteralSet& required() const { return required_; }
   [[nodiscard]] const std::vector<JsonQuery>& where() const { return where_; }
 
-  /// Reports likely mistakes in the options, given the records so far. Examples are a --key pattern
-  /// that matched no key, and a --grep for a letter that the values spell as a JSON escape.
+  /// Reports likely mistakes in the options, given the records so far. An example is a --grep for a
+  /// letter that the values spell as a JSON escape.
   void report_mistakes(const Reporter& reporter) const;
   /// Returns a suffix for the message that nothing matched, such as "; no record has .id", or an
   /// empty string. It judges by the first tested value. `decodes_values` says that values are
@@ -105,7 +105,7 @@ class RecordFilter {
   TimestampMs not_before_;
   TimestampMs not_after_;
   std::unordered_set<std::string, KeyHash, std::equal_to<>> literal_keys_;
-  std::vector<std::string> key_globs_;  ///< These are the values of --key that are not literal.
+  std::vector<std::string> key_globs_;  ///< These values of --key are also patterns.
   std::vector<HeaderFilter> headers_;
   bool has_grep_ = false;  ///< This is true even for an empty --grep-file.
   std::vector<Regex> greps_;
@@ -118,8 +118,6 @@ class RecordFilter {
   std::optional<JsonQuery> jq_;
   mutable JsonResults results_;
   std::shared_ptr<EscapeWatch> escapes_;
-  /// This says whether each of `key_globs_` has matched. A last flag says that a record was tested.
-  std::shared_ptr<std::vector<std::atomic<bool>>> keys_met_;
   mutable std::optional<std::string> sample_;  ///< This is the start of the first tested value.
 };
 

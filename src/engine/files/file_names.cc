@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/text_file.h"
+#include "format/pattern.h"
 
 namespace spool {
 namespace {
@@ -43,7 +44,7 @@ void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& ou
   out.folders.push_back(absolute_name(folder.empty() ? "./" : folder));
   std::vector<std::string> found;
   const auto matches = [&](const std::string& name) {
-    return name != "." && name != ".." && ::fnmatch(part.c_str(), name.c_str(), FNM_PERIOD) == 0;
+    return name != "." && name != ".." && glob_matches(part, name, FNM_PERIOD);
   };
   // NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's own
   while (const dirent* entry = ::readdir(dir)) {
@@ -86,7 +87,7 @@ bool matches_below(std::string_view glob, std::string_view path, std::size_t bel
     // `*/*.tmp` is about subfolders.
     if (path.size() <= below && is_name && (is_folder || after_name)) anchored = true;
     after_name = is_name || path.size() <= below;
-    if (::fnmatch(part.c_str(), take_path_part(path).c_str(), 0) != 0) return false;
+    if (!glob_matches(part, take_path_part(path))) return false;
   }
   return anchored && (is_folder || !folders_only);
 }
@@ -139,7 +140,7 @@ bool file_glob_matches(std::string_view glob, std::string_view path) {
         (void)take_path_part(path);
       return !path.empty();
     }
-    if (::fnmatch(part.c_str(), take_path_part(path).c_str(), 0) != 0) return false;
+    if (!glob_matches(part, take_path_part(path))) return false;
   }
   return glob.empty() && path.empty();
 }

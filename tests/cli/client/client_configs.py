@@ -193,8 +193,8 @@ def test_properties_take_effect(root):
     assert "ignoring property auto.offset.reset" in run(*latest)[1]
     run(*latest, "-Xauto.offset.reset=sometimes", status=2)
     run(*latest, "-X", f"sasl.password:{PASSWORD}", status=2)
-    err = run("replay", "t", "--verbatim", "--to-dir", root + "/copy", b, "-Xqueued.min.messages=2")[1]
-    assert "ignores: queued.min.messages" in err, err
+    err = run("replay", "t", "--verbatim", "--to-dir", root + "/copy", b, "-Xclient.rack=a")[1]
+    assert "ignores: client.rack" in err, err
     equal(server.end()[0], 0)
 
 

@@ -125,9 +125,9 @@ def test_compression_levels(root):
     count = 0
     for level in ("zstd:22", "zstd:-1", "zstd:-131072", "zstd:12", "lz4:17", "gzip:9"):
         for how in ((), ("--transaction",), ("--report",), (f"--resume={root}/state{count}",),
-                    ("-Xbatch.num.messages=5",)):
+                    ("-Xbroker.address.family=v4",)):
             err = run("produce", "t", root + "/in", "-b", address, "-z", level, *how)[1]
-            by_librdkafka = how == ("-Xbatch.num.messages=5",)
+            by_librdkafka = how == ("-Xbroker.address.family=v4",)
             equal((level, how, "using zstd level" in err),
                   (level, how, by_librdkafka and level.startswith("zstd") and level != "zstd:12"))
             count += 1

@@ -214,8 +214,9 @@ def test_refusals_leave_a_prefix_in_each_partition(root):
         values = [f"{n}.{rng.randbytes(12_000 if n == guilty else 100 * (n > wide)).hex()}" for n in range(count)]
         text = "".join(json.dumps({"partition": p, "key": f"k{n}", "value": values[n], "headers": {"h": str(n)},
                                    "timestamp": now - n}) + "\n" for n, p in enumerate(places)).encode()
-        how = [[], ["--report", "-Xbatch.num.messages=200"], ["-Xbatch.num.messages=120", "-Xlinger.ms=0"],
-               ["--report", "-Xlinger.ms=0"], ["--acks", "1"]][seed % 5]
+        how = [[], ["--report", *BY_LIBRDKAFKA, "-Xbatch.num.messages=200"],
+               [*BY_LIBRDKAFKA, "-Xbatch.num.messages=120", "-Xlinger.ms=0"], ["--report", "-Xlinger.ms=0"],
+               ["--acks", "1"]][seed % 5]
         status, out, err = run(address, "produce", f"t{seed}", "-J", "--summary", *how, stdin=text)
         assert status == 0 if guilty == count else status == 5 and b"record %d: " % (guilty + 1) in err, (seed, err)
         stored = 0
@@ -246,7 +247,7 @@ def test_a_batch_whose_response_is_cut_off_is_not_sent_again(root):
     text = "".join(json.dumps({"partition": n // 2, "value": str(n) + " " * (400_000 if n > 3 else 0)}) + "\n"
                    for n in range(6))
     status, _, err = run(proxy.address, "produce", "t", "-J", "-z", "none", "-Xsocket.send.buffer.bytes=4096",
-                         stdin=text.encode())
+                         *BY_LIBRDKAFKA, stdin=text.encode())
     ended.set()
     got = numbers(root, "t")
     equal(got, sorted(set(got)))
@@ -255,7 +256,8 @@ def test_a_batch_whose_response_is_cut_off_is_not_sent_again(root):
 
 def test_an_overtaken_batch_is_not_sent_again(root):
     address, text = broker(root), with_wrong_clocks(random.Random(0), 5000, [2000])
-    status, _, err = run(address, "produce", "t", "-J", "--acks", "1", "-Xbatch.num.messages=30", stdin=text)
+    status, _, err = run(address, "produce", "t", "-J", "--acks", "1", "-Xbatch.num.messages=30", *BY_LIBRDKAFKA,
+                         stdin=text)
     got = [int(line) for line in spool(f"{root}/hub", "consume", "t").split()]
     equal((status, got), (5, sorted(set(got))))
     assert b"later records were stored" in err if got[-1] > 2000 else got == list(range(2000)), err

@@ -48,9 +48,9 @@ def test_everyday_options_do_not_change_the_client(root):
     for how in (EVERYDAY, ["--report"], ["--transaction"], ["--linger", "1s"], ["--acks", "1"], ["-Xclient.rack=a"],
                 ["-Xenable.idempotence=false"], [text, "--resume", f"{root}/state", *EVERYDAY]):
         equal((how, client_for(address, "sending", "produce", "t", *how)), (how, "native"))
-    for how in EVERYDAY, ["-Xbatch.num.messages=5"]:
+    for how in EVERYDAY, ["-Xacks=0"]:
         equal((how, client_for(address, "fetching", "consume", "t", *how)), (how, "native"))
-    for how in BY_LIBRDKAFKA, ["-Xbatch.num.messages=5"], ["--acks", "0"]:
+    for how in BY_LIBRDKAFKA, ["--acks", "0"]:
         equal((how, client_for(address, "sending", "produce", "t", *how)), (how, "librdkafka"))
     equal(client_for(address, "fetching", "consume", "t", "-Xclient.rack=a"), "librdkafka")
 

@@ -219,11 +219,12 @@ def test_only_real_needs_select_librdkafka(root):
     walk(lambda setting: (chosen := choices(address, setting)) != native and chosen, defaults + harmless)
     equal(choices(address, *JAVA_DEFAULTS.split()), native)
     assert "does not use debug" in attempt(address, "auto", (*CONSUME, "-v"), "debug=broker,fetch")[2]
-    for setting in "acks=0", "batch.num.messages=5", "queue.buffering.max.kbytes=5000":
-        equal(choices(address, setting), ["librdkafka", "native"])
-    for setting in "client.rack=a", "queued.min.messages=5", "fetch.error.backoff.ms=5":
+    sizes = [f"{name}=9000" for name, *_ in table() if re.search(r"^queue[d.]|buffer|batch|\.max\.bytes$", name)]
+    walk(lambda setting: (chosen := choices(address, setting)) != native and chosen, sizes)
+    equal(choices(address, "acks=0"), ["librdkafka", "native"])
+    for setting in "client.rack=a", "fetch.error.backoff.ms=5":
         equal(choices(address, setting), ["native", "librdkafka"])
-    for setting in "broker.address.family=v4", "socket.send.buffer.bytes=9000", "topic.blacklist=^x":
+    for setting in "broker.address.family=v4", "topic.blacklist=^x":
         equal(choices(address, setting), ["librdkafka", "librdkafka"])
 
 

@@ -49,9 +49,20 @@ for option in --fixed-strings -i -q; do
 	expect_out 'a\nb\0000'
 done
 
-# Without a locale each byte is a character.
-run env LC_ALL=C spool consume u --grep '^..$'
-expect_out '\0303\0250\n\0303\0251\nab\n\0377b\n'
-run env LC_ALL=none_such spool consume k --key '?'
+# The locale does not matter.
+for locale in C none_such; do
+	expect_eq "$(spool consume u --grep '^..$')" "$(LC_ALL=$locale spool consume u --grep '^..$')"
+	expect_eq "$(spool consume k --key '?')" "$(LC_ALL=$locale spool consume k --key '?')"
+done
+echo line >"$(printf '\303\251.txt')"
+LC_ALL=C spool produce named '?.txt'
+expect_eq line "$(spool consume named)"
+
+# A key or header that looks like a pattern also matches its own text.
+spool produce odd -k 'a[1]' -H 'h=[x]' --value 1
+spool produce odd -k a1 --value 2
+spool produce odd -k b --value 3
+run spool consume odd --key 'a[1]'
 expect_ok
-expect_out '2\n4\n'
+expect_out '1\n2\n'
+expect_eq 1 "$(spool consume odd --header 'h=[x]')"

@@ -95,9 +95,9 @@ def compare(name, lines, cases, counts):
         output([*spool, "produce", "lines"], text=text)
         joined = []
         for pattern, options in cases:
+            found = output(["grep", "-anE", *options, "-e", pattern], "C.UTF-8", text, (0, 1))
+            wanted = {int(line.split(b":")[0]) - 1 for line in found.splitlines()}
             for locale in ("C", "C.UTF-8"):
-                found = output(["grep", "-anE", *options, "-e", pattern], locale, text, (0, 1))
-                wanted = {int(line.split(b":")[0]) - 1 for line in found.splitlines()}
                 got = output([*spool, "consume", "lines", "-F", "%o\n", *options, f"--grep={pattern}"], locale)
                 judge(f"LC_ALL={locale} --grep {pattern!a} {options}", set(map(int, got.split())), wanted)
                 if not options:

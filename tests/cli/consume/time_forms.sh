@@ -41,8 +41,7 @@ warns() {
 warns 'write +2h' consume t -o @2024-01-15T10:00:00Z:2h
 expect_out '10\n11\n12\n'
 warns 'take milliseconds' consume t -o s@1705312800
-warns 'Unix time 1970-08-23' reset-offsets -g g -t t --to-datetime 20260116
 warns 'Unix time 1970-01-01 00:00:10.300' consume t --from 10.30
-warns 'Unix time 1970' topics trim t -o @20260116 --dry-run
-warns 'Unix time 1970' topics offsets t --at 20260116
-warns 'Unix time 1970' produce old --value v --timestamp 20260116
+warns 'Unix time 1970' topics trim t -o @202601 --dry-run
+warns 'Unix time 1970' topics offsets t --at 202601
+warns 'Unix time 1970' produce old --value v --timestamp 202601

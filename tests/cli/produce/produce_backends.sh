@@ -52,6 +52,5 @@ done
 
 # librdkafka cannot send timestamp 0.
 run env SPOOL_NATIVE_CLIENT=off spool produce -b "$b" zero -J stamped
-expect_status 0
-expect_err_has 'timestamp 0 get the current time'
-lines err 2
+expect_status 5
+expect_err_has 'would replace the timestamp 0'

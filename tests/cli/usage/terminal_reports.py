@@ -109,17 +109,6 @@ def test_a_header_name_in_a_format_is_reported(root):
     assert "%h{%k=%v }" in slip.stderr, slip
 
 
-def test_an_option_taken_for_a_name_is_reported(root):
-    spool(root, "produce", "t", "--value", "x")
-    slip = piped("-d", root, "consume", "t", "-g", "-J")
-    assert slip.stdout == "x\n" and "write -g G -J, or --group=-J" in slip.stderr, slip
-    for name in ["--group=-J"], ["-g", "--no-option"]:
-        equal(piped("-d", root, "consume", "t", *name).stderr, "")
-    for option in "--groups", "--resume":
-        said = piped("-d", root, "replay", "t", option, "--follow", status=2).stderr
-        assert f"'--follow' is taken as the value of {option}" in said, said
-
-
 def test_a_stage_into_fewer_partitions_is_silent(root):
     for at in locations(root):
         piped(*at, "produce", "t", "--partitions", "3", "-p", "0", stdin="a\n")

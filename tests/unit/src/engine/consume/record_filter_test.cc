@@ -27,7 +27,7 @@ TEST(RecordFilter, EveryTestMustPass) {
   EXPECT_TRUE(filter_one(*RecordFilter::make(options), R"({"n":2,"eur":1})") == false);
 }
 
-TEST(RecordFilter, LiteralKeysSelectWhatTheirGlobsWould) {
+TEST(RecordFilter, KeysMatchAsTextOrAsGlobs) {
   using namespace std::string_view_literals;
   FilterOptions options;
   options.key_globs = {"", "k", "k", "a]", "\xc3\xa9", "\xff"};
@@ -40,7 +40,9 @@ TEST(RecordFilter, LiteralKeysSelectWhatTheirGlobsWould) {
     for (const std::string_view key :
          {""sv, "k"sv, "K"sv, "kk"sv, "k\0"sv, "a]"sv, "\xc3\xa9"sv, "\xff"sv, "user"sv, "user99"sv,
           "user100"sv, "b"sv, "xy"sv, "c"sv, "[cd]"sv, "e*"sv, "e\\*"sv, "f"sv, "\\f"sv}) {
-      const auto matches = [&](const std::string& glob) { return glob_matches(glob, key); };
+      const auto matches = [&](const std::string& glob) {
+        return glob == key || glob_matches(glob, key);
+      };
       EXPECT_TRUE(filter_one(filter, "v", key) == std::ranges::any_of(options.key_globs, matches))
           << "key " << key << " after adding " << added;
     }
