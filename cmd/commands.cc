@@ -68,7 +68,8 @@ int run_command(std::string_view name, const Args& args) {
   if (args.has("exec") || args.has("transaction")) note_inherited_descriptors();
   const auto on_cluster = asks_for_cluster(name, args);
   if (!on_cluster) return usage_error(name, on_cluster.error());
-  if (const auto set = configure_expressions(args); !set) return usage_error(name, set.error());
+  if (const auto set = configure_expressions(name, args); !set)
+    return usage_error(name, set.error());
   if (name == "produce") return run_produce(args);
 
   if (name == "consume") return run_consume(args);

@@ -231,11 +231,10 @@ Result<> read_protobuf_options(const Args& args) {
   const auto may_be_protobuf = [&](OptionName option) {
     return args.has(option) && !args.value(option).value_or("").ends_with(".avsc");
   };
-  for (const OptionName option : OptionNames{"proto-defaults", "proto-names"})
-    if (args.has(option) && !may_be_protobuf("key-schema") && !may_be_protobuf("value-schema"))
-      return fail(Errc::kUsage, fmt::format("--{} needs a Protobuf schema or registry in "
-                                            "--value-schema or --key-schema",
-                                            option));
+  if (args.has("proto-names") && !may_be_protobuf("key-schema") && !may_be_protobuf("value-schema"))
+    return fail(
+        Errc::kUsage,
+        "--proto-names needs a Protobuf schema or registry in --value-schema or --key-schema");
   const std::vector<std::string> import_dirs = args.list("proto-path");
   for (const std::string& dir : import_dirs) {
     if (!is_file("key-schema") && !is_file("value-schema") && !is_file("to-value-schema"))
@@ -246,9 +245,7 @@ Result<> read_protobuf_options(const Args& args) {
   if (args.has("to-value-schema") && may_be_protobuf("value-schema"))
     schema::accept_quoted_avro_longs();
   schema::configure_protobuf({.import_dirs = import_dirs,
-                              .print_defaults = args.has("proto-defaults"),
                               .declared_names = args.has("proto-names"),
-                              .strict = args.has("strict"),
                               .reporter = console()});
   return {};
 }

@@ -1,6 +1,6 @@
 #pragma once
 /// What a schema knows about decoded JSON that the text does not show: which strings are numbers
-/// or times, which omitted fields have a value, and the other names of fields.
+/// or times, which omitted fields exist, and the other names of fields.
 
 #include <cstdint>
 #include <memory>
@@ -22,7 +22,6 @@ class JsonType {
   struct Child {
     std::string_view key;  ///< as printed
     const JsonType* type = nullptr;
-    std::string_view if_omitted = {};  ///< JSON; empty for null
     bool is_declared = false;  ///< a field that the schema has, although a record may omit it
   };
 

@@ -68,7 +68,10 @@ Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored
     error.context = fmt::format("topic '{}', partition {}, offset {}: cannot decode the {}: {}",
                                 stored.log.at.topic, stored.log.at.partition.value(),
                                 record_.offset.value(), part, error.context);
-    if (error.code != Errc::kInvalid) return fail(std::move(error));
+    const bool is_bad_record = error.code == Errc::kInvalid;
+    // A second schema id has the status of bad data, but all later records would be set aside too.
+    if (error.code == Errc::kConflict) error.code = Errc::kInvalid;
+    if (!is_bad_record) return fail(std::move(error));
     bad_ = {RecordFault::kUndecodable, std::move(error), RecordCounters::Cause::kUndecodable};
     return policy_.skips(bad_.fault) ? Verdict::kBad : Verdict::kUnknown;
   };
@@ -80,7 +83,8 @@ Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored
           decode_in_place(serdes_.key.get(), stored.log.at.topic, record_, record_.key, key_);
       !done)
     return failed("key", done.error());
-  if (!filter_.wants_key(record_)) return Verdict::kFiltered;
+  if (!(serdes_.key ? filter_.wants_decoded_key(record_) : filter_.wants_key(record_)))
+    return Verdict::kFiltered;
   if (const auto done =
           decode_in_place(serdes_.value.get(), stored.log.at.topic, record_, record_.value, value_);
       !done)

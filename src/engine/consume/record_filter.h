@@ -53,6 +53,9 @@ class RecordFilter {
   [[nodiscard]] const JsonResults* results() const { return jq_ ? &results_ : nullptr; }
   /// Applies --key. A record without a key matches no pattern.
   [[nodiscard]] bool wants_key(const RecordView& record) const;
+  /// The same for a key that a schema has decoded. A string is matched without its JSON quotes,
+  /// except by a pattern that has a quote.
+  [[nodiscard]] bool wants_decoded_key(const RecordView& record) const;
   /// Returns whether the record's timestamp is in the time range.
   [[nodiscard]] bool wants_time(const RecordView& record) const {
     return record.timestamp >= not_before_ && record.timestamp <= not_after_;

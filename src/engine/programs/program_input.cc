@@ -2,7 +2,14 @@
 
 #include <fmt/format.h>
 
+#include "format/json_string.h"
+
 namespace spool {
+
+bool InputRecord::has_key(std::optional<std::string_view> key) const {
+  if (key == decoded_key) return true;
+  return key && decoded_key && decoded_key != stored.key && unquote_json(*decoded_key) == *key;
+}
 
 std::string InputPlace::text() const {
   if (!file) return fmt::format("{}-{} offset {}", at.topic, at.partition.value(), offset.value());

@@ -110,7 +110,6 @@ Result<std::string> protobuf_version() {
 
 void configure_protobuf(ProtobufOptions options) {
   proto_import_dirs = std::move(options.import_dirs);
-  proto_host.print_defaults = options.print_defaults;
   proto_host.declared_names = options.declared_names;
   // The module is loaded at run time, and calls the program only through plain functions.
   static Reporter reporter;
@@ -118,8 +117,7 @@ void configure_protobuf(ProtobufOptions options) {
   proto_host.warn = [](std::string_view text) {
     reporter.warning(std::string(text), {"is the schema outdated, or the message type wrong?"});
   };
-  if (options.strict)
-    proto_host.needs_all_fields = [](std::string_view name) { return name == encoded_message(); };
+  proto_host.needs_all_fields = [](std::string_view name) { return name == encoded_message(); };
 }
 
 void note_encoded_message(std::string full_name) {

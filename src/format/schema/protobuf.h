@@ -43,15 +43,13 @@ class ProtoSchema {
 
 struct ProtobufOptions {
   std::vector<std::string> import_dirs;  ///< --proto-path
-  bool print_defaults = false;           ///< --proto-defaults
   bool declared_names = false;           ///< --proto-names
-  bool strict = false;                   ///< --strict
   Reporter reporter = {};
 };
 /// Applies to all schemas of the process. Call it before the first is parsed.
 void configure_protobuf(ProtobufOptions options);
-/// Names the message that the process encodes values as. Under --strict, a record of that message
-/// is undecodable if it has an unknown field. Call it before the first record is decoded.
+/// Names the message that the process encodes values as. A record of that message is
+/// undecodable if it has an unknown field. Call it before the first record is decoded.
 void note_encoded_message(std::string full_name);
 
 /// Finds imports in the --proto-path directories, the directory of `path`, its ancestors, and the

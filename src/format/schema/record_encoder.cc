@@ -3,20 +3,12 @@
 #include <fmt/format.h>
 
 #include "format/json_record.h"
-#include "format/json_value.h"
+#include "format/json_string.h"
 #include "format/schema/confluent.h"
 #include "format/utf8.h"
 
 namespace spool {
 namespace {
-
-/// The contents of a JSON string; empty for any other text.
-std::string unquote_json(std::string_view text) {
-  if (!text.starts_with('"')) return {};
-  JsonDocument document;
-  const JsonElement* const root = document.parse(text);
-  return root == nullptr ? std::string() : std::string(root->get_string().value_unsafe());
-}
 
 /// Encodes `json`. If the schema rejects it, tries `alternative()`, unless that is empty.
 Result<void> encode_either(schema::Serde& serde, std::string_view topic, std::string_view part,
@@ -49,7 +41,7 @@ Result<void> RecordEncoder::encode_key(std::string_view topic, Data& key) {
   }
   std::string other;
   const auto toggle_quotes = [&]() -> std::string_view {
-    if (key->find_first_of("\"{[") == 0) return other = unquote_json(*key);
+    if (key->find_first_of("\"{[") == 0) return other = unquote_json(*key).value_or("");
     if (is_utf8(*key)) append_json_bytes(*key, other);
     return other;
   };
@@ -67,7 +59,7 @@ Result<void> RecordEncoder::encode_value(std::string_view topic, Data& value,
                 "cannot encode the value: it is empty, not JSON (-Z makes it a tombstone)");
   // consume -J without a schema prints a JSON value as a string.
   const auto unquote = [&]() -> std::string_view {
-    return unquoted_value_ = json_records_ ? unquote_json(json) : std::string();
+    return unquoted_value_ = json_records_ ? unquote_json(json).value_or("") : std::string();
   };
   TRY(encode_either(*serdes_.value, topic, "value", json, unquote, value_));
   value = value_;

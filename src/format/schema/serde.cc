@@ -77,6 +77,7 @@ struct SchemaChoice {
   std::optional<std::uint32_t> id = {};
   std::optional<LocalSchema> local = {};
   std::optional<std::string> message = {};  ///< of a Protobuf schema
+  std::string ids_entry = {};               ///< the name of an Avro file in SchemaIds
   bool add = false;
   bool latest = false;  ///< use.latest.version
   bool reads_header = true;
@@ -112,7 +113,8 @@ std::string foreign_framing_note(std::string_view data) {
 /// A schema file without a registry.
 class FileSerde final : public Serde {
  public:
-  explicit FileSerde(SchemaChoice choice) : choice_(std::move(choice)), local_(*choice_.local) {}
+  FileSerde(SchemaChoice choice, std::shared_ptr<SchemaIds> ids)
+      : choice_(std::move(choice)), local_(*choice_.local), ids_(std::move(ids)) {}
 
   Result<> decode(std::string_view topic, std::span<const HeaderView> headers,
                   std::string_view data, std::string& out) override {
@@ -122,20 +124,21 @@ class FileSerde final : public Serde {
       if (!done) done.error().context += foreign_framing_note(data);
       return done;
     }
-    const std::size_t start = out.size();
-    const auto read = [&](bool framed) {
-      out.resize(start);
-      return framed ? decode_frame(**local_.framed, local_.type, *frame, out)
-                    : local_.plain->decode(data, out);
-    };
     // Unframed Avro can start like a frame, and a few records decode both ways. They are read like
     // the earlier ones of their topic.
     const bool certain = frame->header_rest || choice_.id || local_.type == "PROTOBUF";
-    const bool framed = certain || framed_topics_.contains(topic);
-    if (is_snapshot_)
-      return certain || compared_ ? read(framed)
-                                  : fail(Errc::kInvalid, "the framing is not known yet");
+    bool framed = certain || framed_topics_.contains(topic);
+    const bool has_new_id = local_.type == "AVRO" && frame->id != id_;
+    if (is_snapshot_ && ((!certain && !compared_) || (framed && has_new_id)))
+      return fail(Errc::kInvalid, "the framing is not known yet");
+    const std::size_t start = out.size();
+    const auto read = [&](bool as_framed) {
+      out.resize(start);
+      return as_framed ? decode_frame(**local_.framed, local_.type, *frame, out)
+                       : local_.plain->decode(data, out);
+    };
     auto done = read(framed);
+    if (is_snapshot_) return done;
     if (done && !certain && !compared_) {
       compared_ = true;
       if (read(!framed))
@@ -145,18 +148,19 @@ class FileSerde final : public Serde {
                         topic),
             {fmt::format("if it is framed, with schema id {}, use --schema-registry URL",
                          frame->name())});
-      return read(framed);
-    }
-    if (done) return done;
-    if (!certain && read(!framed)) {
+      done = read(framed);
+    } else if (!done && !certain && read(!framed)) {
       compared_ = true;
+      framed = !framed;
       if (framed_topics_.erase(std::string(topic)) == 0) framed_topics_.emplace(topic);
-      return {};
+      done = {};
     }
-    done.error().hints.emplace_back(fmt::format(
-        "the record seems to have schema id {}, which may differ from the schema file: try "
-        "--schema-registry URL",
-        frame->name()));
+    if (has_new_id && (framed || !done)) TRY(check_id(*frame, done.has_value()));
+    if (!done)
+      done.error().hints.emplace_back(fmt::format(
+          "the record seems to have schema id {}, which may differ from the schema file: try "
+          "--schema-registry URL",
+          frame->name()));
     return done;
   }
 
@@ -174,7 +178,8 @@ class FileSerde final : public Serde {
     LocalSchema& local = *choice.local;
     local.plain = for_other_thread(local.plain, local.type);
     if (local.framed) local.framed = for_other_thread(*local.framed, local.type);
-    auto copy = std::make_unique<FileSerde>(std::move(choice));
+    auto copy = std::make_unique<FileSerde>(std::move(choice), nullptr);
+    copy->id_ = id_;
     copy->framed_topics_ = framed_topics_;
     copy->compared_ = compared_;
     copy->is_snapshot_ = true;
@@ -186,8 +191,23 @@ class FileSerde final : public Serde {
     return frame.number() > 0U && frame.number() < 1U << 24;
   }
 
+  /// Lets the Avro file take the frame's id if it `decodes` the record, unless it has another id.
+  Result<> check_id(const ConfluentFrame& frame, bool decodes) {
+    const std::string own = ids_->id_of(choice_.ids_entry, frame.name(), decodes);
+    if (own == frame.name()) id_ = frame.id;
+    if (own == frame.name() || own.empty()) return {};
+    return fail(
+        Errc::kConflict,
+        fmt::format("it has schema id {}, but '{}' decodes the records of schema id {}",
+                    frame.name(), local_.files.front().source.name, own),
+        {"to read each record with its own schema, add --schema-registry URL",
+         fmt::format("or continue from this record with the schema file of id {}", frame.name())});
+  }
+
   const SchemaChoice choice_;
   const LocalSchema& local_;
+  const std::shared_ptr<SchemaIds> ids_;  ///< null in a snapshot
+  std::string id_;  ///< of an Avro file, as in a frame; empty until check_id() has accepted it
   std::set<std::string, std::less<>> framed_topics_;
   bool compared_ = false;  ///< both readings of a record have been tried
   bool is_snapshot_ = false;
@@ -459,7 +479,10 @@ Result<std::unique_ptr<Serde>> open_serde(const SerdeOptions& options, SchemaCho
     choice.local = std::move(*opened);
     if (options.writing && choice.part == "value")
       note_encoded_message(choice.local->plain->message_name());
-    if (!client || options.files_only) return std::make_unique<FileSerde>(std::move(choice));
+    if (!client || options.files_only) {
+      choice.ids_entry = options.ids->open(choice.part, choice.local->files.back().source.text);
+      return std::make_unique<FileSerde>(std::move(choice), options.ids);
+    }
   } else if (*argument != "registry") {
     if (!options.writing)
       return fail(

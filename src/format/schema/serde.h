@@ -13,13 +13,15 @@
 #include "base/reporter.h"
 #include "base/result.h"
 #include "format/cell_type.h"
+#include "format/schema/schema_ids.h"
 #include "record/record.h"
 
 namespace spool::schema {
 
 /// Not thread-safe. Both conversions append to `out`, which is unspecified after a failure.
 /// Errc::kInvalid means that this record is bad. Any other error is not the record's fault, so the
-/// record must not be skipped: kUnreachable for the registry, kCancelled after a signal, and so on.
+/// record must not be skipped: kUnreachable for the registry, kCancelled after a signal,
+/// kConflict for a second schema id of an Avro file, and so on.
 class Serde {
  public:
   virtual ~Serde() = default;
@@ -51,6 +53,7 @@ struct SerdeOptions {
   std::optional<std::uint32_t> schema_id = {};
   std::string value_option = "--value-schema";  ///< for messages
   bool files_only = false;  ///< a schema file is used as it is, without the registry
+  std::shared_ptr<SchemaIds> ids = std::make_shared<SchemaIds>();  ///< copies share it
 };
 
 /// Each is null if it has no schema. They share a registry client: use both on one thread.

@@ -145,11 +145,11 @@ def test_protobuf_filters_agree_with_python(root):
         ".took": (lambda row: Decimal(row.took.ToMilliseconds()) / 1000, lambda s: [s, f'"{s}s"']),
         ".boxed": (get("boxed.value"), plain), ".by_name.a_b.user_id": (lambda r: r.by_name["a_b"].user_id, plain),
         ".any.user_id": (lambda row: order.FromString(row.any.value).user_id, plain)}, rng)
-    for defaults, names in [(False, False), (True, False), (False, True), (True, True)]:
-        flags = ["--proto-defaults"] * defaults + ["--proto-names"] * names
+    for names in False, True:
+        flags = ["--proto-names"] * names
         printed = decode(root, "order.proto", records, *flags)
         equal([json.loads(line) for line in printed], [
-            json_format.MessageToDict(row, always_print_fields_with_no_presence=defaults,
+            json_format.MessageToDict(row, always_print_fields_with_no_presence=True,
                                       preserving_proto_field_name=names, descriptor_pool=order.DESCRIPTOR.file.pool)
             for row in rows])
         equal([order.FromString(r).SerializeToString(deterministic=True) for r in encode(root, "order.proto", printed)],
@@ -241,7 +241,7 @@ def test_proto_options(root):
           [b"\n\2\x10\1"])
     equal(decode(root, "app/m.proto", [b"\n\2\x08\1"], "--proto-path", "one"), [line])
     avsc(root, n="int")
-    for option in ["--proto-path=one", "--proto-defaults", "--proto-names"]:
+    for option in ["--proto-path=one", "--proto-names"]:
         for schema in [(), ("--value-schema", "row.avsc")]:
             assert option.split("=")[0] + " needs" in spool(root, "consume", "t", option, *schema, status=2)
 

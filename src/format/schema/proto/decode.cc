@@ -171,9 +171,9 @@ class JsonWriter {
     const Type& type = *from.GetDescriptor();
     if (needs_all_fields)
       throw Mismatch{.cause = fmt::format("{} does not define field {} or its value, so the result "
-                                          "would lose it (--strict)",
+                                          "would lose it",
                                           type.full_name(), unknown.field(0).number()),
-                     .hints = {"update the schema, or accept the loss by leaving out --strict"}};
+                     .hints = {"add the field to the .proto file"}};
     for (int i = 0; i < unknown.field_count() && reported_.size() <= kReportsMax; ++i) {
       const int number = unknown.field(i).number();
       if (!reported_.insert({&type, number}).second) continue;
@@ -193,14 +193,11 @@ class JsonWriter {
   void members(const pb::Message& from, int depth) {
     std::vector<const Field*> present;
     from.GetReflection()->ListFields(from, &present);
-    if (host_.print_defaults) {
-      std::erase_if(present,
-                    [](const Field* f) { return !f->has_presence() && !f->is_extension(); });
-      const Type& type = *from.GetDescriptor();
-      for (int i = 0; i < type.field_count(); ++i)
-        if (!type.field(i)->has_presence()) present.push_back(type.field(i));
-      std::ranges::sort(present, {}, &Field::number);
-    }
+    std::erase_if(present, [](const Field* f) { return !f->has_presence() && !f->is_extension(); });
+    const Type& type = *from.GetDescriptor();
+    for (int i = 0; i < type.field_count(); ++i)
+      if (!type.field(i)->has_presence()) present.push_back(type.field(i));
+    std::ranges::sort(present, {}, &Field::number);
     for (const Field* field : present) {
       if (field->is_extension() || host_.declared_names)
         key(printed_name(*field, host_.declared_names));

@@ -47,6 +47,24 @@ bool take_number(std::string_view& data, Wire::WireType wire, std::uint64_t& out
   return true;
 }
 
+/// The JSON of a field without presence that is not on the wire.
+std::string default_json(const Field& field) {
+  if (field.is_repeated()) return field.is_map() ? "{}" : "[]";
+  switch (field.cpp_type()) {
+    case Field::CPPTYPE_INT64:
+    case Field::CPPTYPE_UINT64:
+      return R"("0")";
+    case Field::CPPTYPE_BOOL:
+      return "false";
+    case Field::CPPTYPE_STRING:
+      return R"("")";
+    case Field::CPPTYPE_ENUM:
+      return is_null_enum(field) ? "null" : '"' + field.default_value_enum()->name() + '"';
+    default:
+      return "0";
+  }
+}
+
 }  // namespace
 
 /// Each function returns false to give up.
@@ -59,34 +77,43 @@ class DirectJson::Writer {
     if (!plan.is_ordinary || depth > kDirectDepthMax) return time(plan.special, data, depth);
     out_ += '{';
     std::uint64_t oneofs = 0;
-    auto slot = plan.slots.begin();
+    auto next = plan.slots.begin();
     const Slot* last = nullptr;
     while (!data.empty()) {
       std::uint64_t tag = 0;
       if (!take_varint(data, tag, 5)) return false;
-      while (slot != plan.slots.end() && slot->number < tag >> 3)
-        ++slot;
-      if (slot == plan.slots.end() || slot->number != tag >> 3) return false;
-      // The last value of a single field or of a oneof replaces the others.
-      if ((&*slot == last && !slot->is_repeated) || (oneofs & slot->oneof) != 0) return false;
-      oneofs |= slot->oneof;
-      begin_value(*slot, std::exchange(last, &*slot));
-      const bool is_packed = (tag & 7) == Wire::WIRETYPE_LENGTH_DELIMITED && slot->is_repeated;
-      if (!((tag & 7) == slot->wire ? value(*slot, data, depth) : is_packed && packed(*slot, data)))
+      if (last != nullptr && last->is_repeated && last->number == tag >> 3) {
+        out_ += ',';
+      } else {
+        end_member(last);
+        for (; next != plan.slots.end() && next->number < tag >> 3; ++next)
+          out_ += next->if_omitted;
+        // The last value of a single field or of a oneof replaces the others.
+        if (next == plan.slots.end() || next->number != tag >> 3 || !next->is_ordinary ||
+            (oneofs & next->oneof) != 0)
+          return false;
+        last = &*next++;
+        oneofs |= last->oneof;
+        out_ += last->name;
+        if (last->is_repeated) out_ += '[';
+      }
+      const bool is_packed = (tag & 7) == Wire::WIRETYPE_LENGTH_DELIMITED && last->is_repeated;
+      if (!((tag & 7) == last->wire ? value(*last, data, depth) : is_packed && packed(*last, data)))
         return false;
     }
-    if (last != nullptr && last->is_repeated) out_ += ']';
+    end_member(last);
+    for (; next != plan.slots.end(); ++next)
+      out_ += next->if_omitted;
+    if (out_.back() == ',') out_.pop_back();
     out_ += '}';
     return true;
   }
 
  private:
-  void begin_value(const Slot& slot, const Slot* last) {
-    if (last != nullptr && last != &slot && last->is_repeated) out_ += ']';
-    if (last != nullptr) out_ += ',';
-    if (last == &slot) return;
-    out_ += slot.name;
-    if (slot.is_repeated) out_ += '[';
+  void end_member(const Slot* slot) {
+    if (slot == nullptr) return;
+    if (slot->is_repeated) out_ += ']';
+    out_ += ',';
   }
 
   bool packed(const Slot& slot, std::string_view& data) {
@@ -101,8 +128,7 @@ class DirectJson::Writer {
   bool value(const Slot& slot, std::string_view& data, int depth) {
     if (slot.wire != Wire::WIRETYPE_LENGTH_DELIMITED) return number(slot, data);
     std::string_view bytes;
-    if (!take_delimited(data, bytes) || (bytes.empty() && slot.omits_default) || is_too_long())
-      return false;
+    if (!take_delimited(data, bytes) || is_too_long()) return false;
     if (slot.message != nullptr) return message(*slot.message, bytes, depth + 1);
     if (slot.type == Field::TYPE_STRING) {
       const std::size_t begin = out_.size();
@@ -119,9 +145,6 @@ class DirectJson::Writer {
     std::uint64_t bits = 0;
     if (!take_number(data, slot.wire, bits) || is_too_long()) return false;
     const auto low = static_cast<std::uint32_t>(bits);
-    const bool is_wide = slot.wire == Wire::WIRETYPE_FIXED64 || slot.type == Field::TYPE_INT64 ||
-                         slot.type == Field::TYPE_UINT64 || slot.type == Field::TYPE_SINT64;
-    if (slot.omits_default && (is_wide ? bits : low) == 0) return false;
     switch (slot.type) {
       case Field::TYPE_BOOL:
         out_ += bits != 0 ? "true" : "false";
@@ -192,21 +215,23 @@ DirectJson::DirectJson(const Host& host, const Type& type) : host_(host), root_(
     unplanned.pop_back();
     Plan& plan = plans_[&next];
     plan.special = well_known(next);
-    plan.is_ordinary = plan.special == Type::WELLKNOWNTYPE_UNSPECIFIED && !host.print_defaults &&
+    plan.is_ordinary = plan.special == Type::WELLKNOWNTYPE_UNSPECIFIED &&
                        next.real_oneof_decl_count() <= kOneofsMax;
     for (int i = 0; i < next.field_count() && plan.is_ordinary; ++i) {
       const Field& field = *next.field(i);
       plan.is_ordinary = !field.is_required();
-      if (field.is_map() || field.type() == Field::TYPE_GROUP || is_null_enum(field)) continue;
       Slot& slot = plan.slots.emplace_back();
       slot.field = &field;
       slot.number = static_cast<std::uint64_t>(field.number());
       host.append_json_string(printed_name(field, host.declared_names), slot.name);
       slot.name += ':';
+      if (!field.has_presence()) slot.if_omitted = slot.name + default_json(field) + ',';
+      slot.is_ordinary =
+          !field.is_map() && field.type() != Field::TYPE_GROUP && !is_null_enum(field);
+      if (!slot.is_ordinary) continue;
       slot.type = field.type();
       slot.wire = wire_type(field);
       slot.is_repeated = field.is_repeated();
-      slot.omits_default = !field.is_repeated() && !field.has_presence();
       if (const auto* oneof = field.real_containing_oneof())
         slot.oneof = std::uint64_t{1} << oneof->index();
       if (field.message_type() == nullptr) continue;

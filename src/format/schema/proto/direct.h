@@ -22,8 +22,8 @@ class DirectJson {
   DirectJson(const DirectJson&) = delete;
   DirectJson& operator=(const DirectJson&) = delete;
 
-  /// Appends what to_json() would. For maps, most well-known types, unknown fields, unusual
-  /// encodings and errors, it appends nothing and returns false.
+  /// Appends what to_json() would. For maps with entries, most well-known types, unknown fields,
+  /// unusual encodings and errors, it appends nothing and returns false.
   [[nodiscard]] bool append(std::string_view data, std::string& out) const;
 
  private:
@@ -33,11 +33,12 @@ class DirectJson {
   struct Slot {
     const Field* field = nullptr;
     std::uint64_t number = 0;
-    std::string name;  ///< with its quotes and colon
+    std::string name;        ///< with its quotes and colon
+    std::string if_omitted;  ///< the member with its default and a comma; empty if it has presence
+    bool is_ordinary = false;  ///< or else only its default can be printed
     Field::Type type = {};
     Wire::WireType wire = {};
     bool is_repeated = false;
-    bool omits_default = false;
     std::uint64_t oneof = 0;  ///< one bit, or none
     const Plan* message = nullptr;
   };

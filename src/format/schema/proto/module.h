@@ -31,7 +31,6 @@ struct Host {
   void (*warn)(std::string_view text);  ///< may be null
   /// Whether an unknown field makes a record of this message undecodable; may be null.
   bool (*needs_all_fields)(std::string_view message) = nullptr;
-  bool print_defaults = false;
   bool declared_names = false;
 };
 

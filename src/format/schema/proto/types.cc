@@ -23,25 +23,6 @@ struct TypeCache {
   const JsonType* single(const Field& field) { return get(field.message_type(), &field, false); }
 };
 
-/// The JSON of a field without presence that is not on the wire.
-std::string default_json(const Field& field) {
-  if (field.has_presence()) return "";
-  if (field.is_repeated()) return field.is_map() ? "{}" : "[]";
-  switch (field.cpp_type()) {
-    case Field::CPPTYPE_INT64:
-    case Field::CPPTYPE_UINT64:
-      return R"("0")";
-    case Field::CPPTYPE_BOOL:
-      return "false";
-    case Field::CPPTYPE_STRING:
-      return R"("")";
-    case Field::CPPTYPE_ENUM:
-      return is_null_enum(field) ? "" : '"' + field.default_value_enum()->name() + '"';
-    default:
-      return "0";
-  }
-}
-
 class ValueType final : public JsonType {
  public:
   ValueType(TypeCache& cache, const Type* message, const Field* field, bool repeated)
@@ -74,17 +55,16 @@ class ValueType final : public JsonType {
     if (known == members_.end()) {
       const Field* const field = find_field(*message_, name, cache_.declared_names);
       if (field == nullptr) return {name};
-      Member member{printed_name(*field, cache_.declared_names), default_json(*field),
+      Member member{printed_name(*field, cache_.declared_names),
                     cache_.get(field->message_type(), field, field->is_repeated())};
       known = members_.emplace(name, std::move(member)).first;
     }
-    return {known->second.key, known->second.type, known->second.if_omitted, true};
+    return {known->second.key, known->second.type, true};
   }
 
  private:
   struct Member {
     std::string key;
-    std::string if_omitted;
     const JsonType* type;
   };
 
