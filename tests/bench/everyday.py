@@ -134,6 +134,18 @@ class Everyday(search.Search):
         return self.beside(f"{name}-cpu", f"spool consume t {proto}", f"spool consume t {avro}", 1.5,
                            f"spool consume t {avro} | cmp - out")
 
+    def protobuf_defaults(self, name):
+        """The same text, from fields that are left out at their defaults and from fields that are stored."""
+        fields = ["int32 id", "string user", "string at", "string country", "double amount", "bool paid", "string url",
+                  "int64 refund", "bool gift", "string note", "int32 retries"]
+        defaults = """--jq '. + {refund: 0, gift: false, note: "", retries: 0}'"""
+        for kind, label in ("implicit", ""), ("explicit", "optional"):
+            text = " ".join(f"{label} {field} = {n};" for n, field in enumerate(fields, 1))
+            Path(f"{kind}.proto").write_text(f'syntax = "proto3"; message O {{ {text} }}')
+            self.shell_seconds(f"spool -d {kind} produce t all.json --value-schema {kind}.proto {defaults}")
+        implicit, explicit = (f"spool -d {k} consume t --value-schema {k}.proto" for k in ("implicit", "explicit"))
+        return self.beside(f"{name}-cpu", implicit, explicit, 1.2, f"{explicit} | cmp - out")
+
     def drop_folder(self, count):
         """The command that loads files of ten lines atomically, and the check of its result."""
         self.shell_seconds(f"mkdir in{count} && head -{count}0 part.json | split -l 10 -a 4 - in{count}/x")
@@ -182,8 +194,15 @@ class Everyday(search.Search):
     def all_columns(self, name):
         self.shell_seconds("spool -d table produce t all.json")
         read = "spool -d table consume t"
-        return self.beside(f"{name}-cpu", shell(f"{read} --csv '*' >got"), shell(f"{read} -J >got"), 2.5,
+        return self.beside(f"{name}-cpu", shell(f"{read} --csv '*' >got"), shell(f"{read} -J >got"), 4,
                            r"sed 's/\.0,/,/' all.csv | cmp - got")
+
+    def column_scan(self, name):
+        """The first read of --csv '*', which named columns do without."""
+        self.shell_seconds("spool -d scanned produce t all.json")
+        read = "spool -d scanned consume t --csv"
+        return self.beside(f"{name}-cpu", f"{read} '*'", f"{read} .id,.user,.at,.country,.amount,.paid,.url", 1.6,
+                           r"sed 's/\.0,/,/' all.csv | cmp - out")
 
     def wide_rows(self, name):
         """The same number of cells in 500 columns and in 50."""
@@ -211,7 +230,7 @@ class Everyday(search.Search):
              ("protobuf", protobuf), ("files-jq", files_jq), ("files-exec", files_exec),
              ("dead-letters", dead_letters), ("group-pipe", group_pipe), ("nested-results", nested_results),
              ("line-writer", line_writer), ("all-columns", all_columns), ("wide-rows", wide_rows),
-             ("many-keys", many_keys))
+             ("many-keys", many_keys), ("protobuf-defaults", protobuf_defaults), ("column-scan", column_scan))
 
 
 if __name__ == "__main__":

@@ -117,7 +117,7 @@ def test_decimals_agree_with_python(root):
 
 def test_merges_keep_protobuf_names(root):
     run = Shell(root)
-    run.append("m.proto", 'syntax = "proto3"; message M { string card_number = 1; int32 n = 2; }')
+    run.append("m.proto", 'syntax = "proto3"; message M { string card_number = 1; optional int32 n = 2; }')
     run("produce in --value-schema m.proto:M", text='{"card_number":"4111"}')
     for merge in "{n: 5} + .", ". + {n: 5}", "{n: 5} * .", "[{n: 5}, .] | add", "{n: 5, card_number: 0} + .":
         equal(run(f"consume in --value-schema m.proto:M --jq '{merge} | .card_number, del(.card_number)'"),
@@ -145,10 +145,10 @@ def test_mixed_time_units_end_every_command(root):
     load = "produce out --value 1 --on-bad"
     for command in (f"consume in --where {wrong}", f"consume in --last 1 --where {wrong}",
                     "consume in -g g -F '%v{$timestamp - now}'", f"consume in --csv {wrong} --no-header",
-                    "replay in --speed max -F '%v{$timestamp - now}'", f"{stage} --where {wrong}", f"{stage} --jq {wrong}",
-                    f"{stage} --key-from {wrong}", f"{replay} --where {wrong}", f"{replay} --jq {wrong}",
-                    f"{load} skip --where {wrong}", f"{load} skip --jq {wrong}", f"{load} keyless --key-from {wrong}",
-                    f"{load} keyless --timestamp-from {wrong}"):
+                    "replay in --speed max -F '%v{$timestamp - now}'", f"{stage} --where {wrong}",
+                    f"{stage} --jq {wrong}", f"{stage} --key-from {wrong}", f"{replay} --where {wrong}",
+                    f"{replay} --jq {wrong}", f"{load} skip --where {wrong}", f"{load} skip --jq {wrong}",
+                    f"{load} keyless --key-from {wrong}", f"{load} keyless --timestamp-from {wrong}"):
         equal((command, run(command, 2)), (command, []))
         assert "$timestamp / 1000" in run.said, (command, run.said)
     equal(run("consume out dlq") + run("consume in -g g"), ["1"])

@@ -22,7 +22,7 @@ PATTERNS = ("^a", "b$", "\\\\d", "^\\\\w+$", "(?i)AB", "a|\u00e9", "^.$", "a(?= 
 FLAGS = '; "i"'
 # As jq 1.7 has it; 1.6 takes one element too many from the generator.
 ANY = "def any(g; c): [first(g | select(c) | 1)] | length > 0; "
-# spool's comparisons, in jq. A generated one is written «a⟨op⟩b».
+# spool's comparisons, in jq. A generated one has control characters around its sides and its operator.
 COMPARE = """
 def order($a; $b; $orders):
     def in_turn($x; $y):
@@ -34,14 +34,15 @@ def order($a; $b; $orders):
           if $b == "" then 1
           else order($a; try ($b | tonumber) catch (if $orders then error("text") else [] end); $orders) end
       elif $types == ["array", "array"] then in_turn($a; $b)
-      elif $types == ["object", "object"] and ($a | keys) == ($b | keys) then in_turn([$a[$a | keys[]]]; [$b[$b | keys[]]])
+      elif $types == ["object", "object"] and ($a | keys) == ($b | keys) then
+          in_turn([$a[$a | keys[]]]; [$b[$b | keys[]]])
       elif $a < $b then -1 elif $a > $b then 1 else 0 end;
 def compare(a; $op; b):
     b as $b | a as $a | order($a; $b; $op != "==" and $op != "!=")
     | {"==": (. == 0), "!=": (. != 0), "<": (. < 0), "<=": (. <= 0), ">": (. > 0), ">=": (. >= 0)}[$op];
 """
-FOR_JQ = str.maketrans({"«": "compare(", "⟨": '; "', "⟩": '"; ', "»": ")"})
-FOR_SPOOL = str.maketrans("⟨⟩", "  ", "«»")
+FOR_JQ = str.maketrans({"\x02": "compare(", "\x03": '; "', "\x04": '"; ', "\x05": ")"})
+FOR_SPOOL = str.maketrans("\x03\x04", "  ", "\x02\x05")
 NUMBERS = ("0", "1", "-1", "2", "100", "1.5", "-0.25", "9007199254740991")
 
 
@@ -104,7 +105,7 @@ class Generator(random.Random):
     def expression(self, depth):
         text = self.term(depth)
         if self.random() < 0.8:
-            text = f"«{text}⟨{self.choice(('==', '!=', '<', '<=', '>', '>='))}⟩{self.term(depth)}»"
+            text = f"\x02{text}\x03{self.choice(('==', '!=', '<', '<=', '>', '>='))}\x04{self.term(depth)}\x05"
         if self.random() < 0.4:
             text += f" {self.choice(('and', 'or'))} {self.expression(depth)}"
         return text

@@ -38,7 +38,8 @@ message M {
 
 
 def as_json(message):
-    return json_format.MessageToDict(message, descriptor_pool=message.DESCRIPTOR.file.pool)
+    return json_format.MessageToDict(message, always_print_fields_with_no_presence=True,
+                                     descriptor_pool=message.DESCRIPTOR.file.pool)
 
 
 def parsed(kind, value):

@@ -195,7 +195,7 @@ def test_unknown_fields_are_reported_once(root):
     equal(len(stderr_of(root, "consume", many, *options)), 21)
 
 
-def test_strict_stops_at_an_unknown_field_that_the_results_would_lose(root):
+def test_a_stage_stops_at_an_unknown_field_that_the_results_would_lose(root):
     write(root, "old.proto", PROTO3 + "package p; message M { int32 a = 1; M next = 3; } message O { int32 a = 1; }")
     write(root, "new.proto", PROTO3 + "package p; message M { int32 a = 1; int32 b = 2; }")
 
@@ -209,21 +209,21 @@ def test_strict_stops_at_an_unknown_field_that_the_results_would_lose(root):
     for unknown in (b"\x10\1", b"\x1a\2\x10\1"):
         topic = store(root, [b"\x08\1", b"\x08\2" + unknown, b"\x08\3"])
         for same in ("old.proto:M", "old.proto:p.M", "new.proto"):
-            status, stored, err = stage(topic, same, "--strict")
+            status, stored, err = stage(topic, same)
             equal((status, stored), (5, 1))
-            assert "p.M does not define field 2" in err and "hint: update the schema" in err, err
-            assert "--skip-undecodable" not in err, err
+            assert "p.M does not define field 2" in err and "hint: add the field" in err, err
         equal(stage(topic, "old.proto:O", "--strict")[:2], (0, 3))
-        equal(stage(topic, "old.proto:M")[:2], (0, 3))
+        equal(stage(topic, "old.proto:M", "--dead-letter", "dlq")[:2], (0, 2))
         equal(len(stderr_of(root, "consume", topic, "--value-schema", "old.proto:M", "--strict")), 1)
 
 
 def test_similar_field_names(root):
     write(root, "m.proto", PROTO3 + """message M { message N { int64 user_id = 1; optional int64 userid = 2;
           bool deleted = 3; bool __deleted = 4; map<string, int32> a_b = 5; map<string, int32> ab = 6; } }""")
-    declared = '{"user_id":"1","userid":"2","__deleted":true,"a_b":{"x":1},"ab":{"y":2}}'
+    declared = '{"user_id":"1","userid":"2","deleted":false,"__deleted":true,"a_b":{"x":1},"ab":{"y":2}}'
     records = encode(root, "m.proto:N", [declared])
-    equal(decode(root, "m.proto:N", records), ['{"userId":"1","userid":"2","Deleted":true,"aB":{"x":1},"ab":{"y":2}}'])
+    equal(decode(root, "m.proto:N", records),
+          ['{"userId":"1","userid":"2","deleted":false,"Deleted":true,"aB":{"x":1},"ab":{"y":2}}'])
     equal(decode(root, "m.proto:N", records, "--proto-names", "--where", ".__deleted and .userid == 2"), [declared])
     for other in ["user_id", "userId"]:
         write(root, "m.proto", PROTO3 + f"message M {{ int32 user_id = 1; int32 {other} = 2; }}")
