@@ -117,7 +117,7 @@ void configure_console(std::string_view command, const Args& args) {
   const bool resumes = args.has("resume") || args.has("verbatim");
   the_console().policy->configure({.quiet = args.has("quiet"),
                                    .verbose = args.has("verbose"),
-                                   .terminal = ::isatty(STDERR_FILENO) == 1,
+                                   .terminal = is_attended(),
                                    .saves_position = commits || resumes});
   set_location_options(location_options_of(args));
 }
@@ -175,8 +175,12 @@ void set_color(std::string_view when) {
   colored = wants_color(when, STDERR_FILENO);
 }
 
+bool is_attended() {
+  return ::isatty(STDERR_FILENO) == 1;
+}
+
 bool shows_progress() {
-  return console().shows(Level::kEvent) && ::isatty(STDERR_FILENO) == 1;
+  return console().shows(Level::kEvent) && is_attended();
 }
 
 void show_status(std::string_view text) {

@@ -19,6 +19,8 @@ void configure_console(std::string_view command, const Args& args);
 [[nodiscard]] bool wants_color(std::string_view when, int fd);
 /// For the messages.
 void set_color(std::string_view when);
+/// Whether standard error is a terminal, so that a person runs the command. -q and -v do not count.
+[[nodiscard]] bool is_attended();
 /// Whether progress is shown unasked: on a terminal, unless -q.
 [[nodiscard]] bool shows_progress();
 /// A line that the next message, the next such line or an empty one replaces.

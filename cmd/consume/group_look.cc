@@ -1,7 +1,5 @@
 #include "consume/group_look.h"
 
-#include <unistd.h>
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -54,10 +52,8 @@ void report_missing_offsets(const Admin& admin, const GroupOptions& group, Group
 Result<void> discover_with_group(Backend& backend, Consumer& consumer,
                                  const ConsumeOptions& options, Subscription& subscription) {
   const GroupOptions& group = options.group;
-  if (GroupGuard::applies_to(group)) {
-    const bool is_attended = ::isatty(STDERR_FILENO) == 1;
-    TRY(subscription.group_guard.emplace(backend, consumer, group, is_attended).before_join());
-  }
+  if (GroupGuard::applies_to(group))
+    TRY(subscription.group_guard.emplace(backend, consumer, group, is_attended()).before_join());
   const GroupLook look = group_look(group);
   const bool may_be_first_run = group.name && !group.offsets_file && options.has_start();
   if (look == GroupLook::kNone && !may_be_first_run) return subscription.discover();
