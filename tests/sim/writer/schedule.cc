@@ -298,6 +298,9 @@ bool Schedule::run_command(bool follow, bool faulty) {
     return true;
   }
   if (exit.status == status::kFailure && world_.disk_accidents() > accidents) return false;
+  if (exit.status == status::kFailure && !follow && world_.injected.contains(kTrimSource) &&
+      counters_->was_overtaken())
+    return false;
   if (exit.status == status::kConflict && may_stop_) return false;
   if (exit.status == status::kBadInput && plan_.refuses_results && past_refusals_.empty())
     return false;
