@@ -197,6 +197,13 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   if (options_.to_target() && !options_.backlog)
     watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape,
                       options_.resume ? &*options_.resume : nullptr);
+  if (options_.resume)
+    options_.resume->update_advised =
+        [ids = from_.schemas.ids,
+         others = options_.resume->update_advised](std::set<std::string>& keys) {
+          if (others) others(keys);
+          ids->update_saved(keys);
+        };
   options_.damage_hint = way_past_damage(options_.read, from_.engine);
   options_.result_schemas = from_.result_schemas;
   target_location_ = target_location(args);

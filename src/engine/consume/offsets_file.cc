@@ -23,13 +23,13 @@ std::string_view next_word(std::string_view& line) {
   return word;
 }
 
-/// Takes a witness or a period.
+/// Takes a witness or a note.
 void read_comment(std::string_view comment, OffsetsFile& out) {
   const std::string topic(next_word(comment));
-  const std::string_view second = next_word(comment);
-  if (const auto period = CommitNote::parse(second).period) out.periods[topic] = period;
+  if (const CommitNote note = CommitNote::parse(comment); !note.text().empty())
+    out.notes[topic] = note;
   std::int32_t partition = 0;
-  if (!spool::number(second, partition)) return;
+  if (!spool::number(next_word(comment), partition)) return;
   if (const std::string_view word = next_word(comment); word.starts_with(kWitnessPrefix))
     out.witnesses[{topic, PartitionId(partition)}] = word;
 }
@@ -125,12 +125,12 @@ Result<OffsetsFile> read_offsets_file(Fs& fs, const std::string& path, const Top
 Result<void> update_offsets_file(Fs& fs, const std::string& path,
                                  const std::map<TopicPartition, Offset>& changes,
                                  const TopicIds& ids, const OffsetWitnesses& witnesses,
-                                 const std::optional<TimeRange>& period) {
+                                 const CommitNote& note) {
   TRY_ASSIGN(OffsetsFile content, read_offsets_file(fs, path, ids));
   for (const auto& [at, offset] : changes) {
     content.offsets[at] = offset;
     content.witnesses[at] = witnesses.at(at);
-    content.periods[at.topic] = period;
+    content.notes[at.topic] = {.period = note.period, .avro_ids = note.avro_ids};
     const auto id = ids.find(at.topic);
     if (id == ids.end()) {
       content.ids.erase(at.topic);
@@ -144,8 +144,8 @@ Result<void> update_offsets_file(Fs& fs, const std::string& path,
     if (topic == nullptr || *topic != at.topic) {
       if (const auto id = content.ids.find(at.topic); id != content.ids.end())
         text += fmt::format("# {} {}\n", at.topic, id->second.text());
-      if (const auto& saved = content.periods[at.topic])
-        text += fmt::format("# {} {}\n", at.topic, CommitNote{.period = saved}.text());
+      if (const std::string words = content.notes[at.topic].text(); !words.empty())
+        text += fmt::format("# {} {}\n", at.topic, words);
     }
     topic = &at.topic;
     if (const std::string& witness = content.witnesses[at]; !witness.empty())

@@ -3,7 +3,7 @@
 /// the order of topics and partitions. reset-offsets --from-file reads it too. A comment `# TOPIC
 /// ID` in front of a topic says which one the offsets are of: another one may be made under its
 /// name. It may be missing, and so may a comment `# TOPIC PARTITION WITNESS` in front of an offset.
-/// A comment `# TOPIC spool.period=FROM:BEFORE` says that the topic's offsets belong to a period.
+/// A comment `# TOPIC WORD...` has the period and the schema ids of the topic's CommitNote.
 
 #include <map>
 #include <optional>
@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "backend/time_range.h"
+#include "backend/commit_note.h"
 #include "backend/user_file.h"
 #include "base/result.h"
 #include "base/uuid.h"
@@ -38,7 +38,7 @@ struct OffsetsFile {
   std::map<TopicPartition, Offset> offsets;
   TopicIds ids;  ///< of the topics that the offsets are of
   OffsetWitnesses witnesses;
-  std::map<std::string, std::optional<TimeRange>> periods;  ///< by topic
+  std::map<std::string, CommitNote> notes;  ///< by topic
 };
 
 /// A missing file is empty. Offsets of a topic that has another id in `ids` are left out: it was
@@ -51,6 +51,6 @@ struct OffsetsFile {
                                                const std::map<TopicPartition, Offset>& changes,
                                                const TopicIds& ids,
                                                const OffsetWitnesses& witnesses,
-                                               const std::optional<TimeRange>& period);
+                                               const CommitNote& note);
 
 }  // namespace spool

@@ -43,4 +43,15 @@ void SchemaIds::remember(std::string_view text) {
   }
 }
 
+void SchemaIds::update_saved(std::set<std::string>& keys) {
+  const std::string prefix = "avro:";
+  const auto is_own = [&](const std::string& key) { return key.starts_with(prefix); };
+  for (const std::string& key : keys)
+    if (is_own(key)) remember(std::string_view(key).substr(prefix.size()));
+  if (const std::string now = text(); !now.empty()) {
+    std::erase_if(keys, is_own);
+    keys.insert(prefix + now);
+  }
+}
+
 }  // namespace spool::schema

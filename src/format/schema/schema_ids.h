@@ -5,6 +5,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,8 @@ class SchemaIds {
   [[nodiscard]] std::string text() const;
   /// Takes the text() of an earlier run. A file that has an id already keeps it.
   void remember(std::string_view text);
+  /// Does both for the `keys` of a resume file: remembers the saved ids, and then replaces them.
+  void update_saved(std::set<std::string>& keys);
 
  private:
   struct File {

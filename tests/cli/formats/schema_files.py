@@ -37,6 +37,34 @@ def test_a_second_id_stops_the_command(root):
         equal(run(f"consume t --value-schema 2.avsc {PRICES} -o 1"), ["100"])
 
 
+def test_a_job_saves_the_id_with_the_checksum(root):
+    for served in False, True:
+        run = Shell(root, served)
+        write_versions(run)
+        jobs = [f"consume t -g g {PRICES}", f"consume t --offsets-file offsets {PRICES}",
+                "consume t -g stage --jq .price --to staged", "replay t --jq .price --to-topic copied --resume state"]
+        store(run, 1)
+        equal([run(f"{job} --value-schema 1.avsc") for job in jobs], [["100"], ["100"], [], []])
+        store(run, 2)
+        # The second refusal shows that a failed run keeps the id.
+        for job in jobs * 2:
+            equal((job, run(f"{job} --value-schema 1.avsc", 5)), (job, []))
+            assert "schema id 2" in run.said, run.said
+        equal([run(f"{job} --value-schema 2.avsc") for job in jobs], [["100"], ["100"], [], []])
+        equal(run("consume staged copied"), ["100"] * 4)
+        run("reset-offsets -g g -t t --to-earliest --execute")
+        equal(run(f"{jobs[0]} --value-schema 2.avsc", 5), [])
+
+
+def test_the_saved_form_of_an_id(root):
+    run = Shell(root)
+    run.append("n.avsc", '"int"')
+    run("produce t --value-schema n.avsc --schema-id 8 --value 1")
+    run.append("offsets", "# t spool.avro=key:00000000:3,value:86ee6665:7\nt 0 0\n")
+    run("consume t --offsets-file offsets --value-schema n.avsc", 5)
+    assert "schema id 7" in run.said, run.said
+
+
 def test_threads_stop_at_a_second_id(root):
     run, count = Shell(root), 150_000
     os.environ["SPOOL_TEST_CORES"] = "4"
