@@ -385,6 +385,7 @@ Result<ReplayAttempt::Outcome> ReplayCommand::store(ReplaySources& sources,
   ProducerOptions writing;
   restarts_.prepare(options_.resume);
   writing.resume = options_.resume;
+  writing.brings_times = true;
   if (writing.resume && !options_.verbatim)
     writing.resume->likeness =
         std::bind_front(overlap_of_replay, ends.topics, writing.resume->identity);

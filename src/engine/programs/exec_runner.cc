@@ -178,6 +178,7 @@ bool ExecRunner::accept(const InputRecord& record) {
     partition.recount(job);
     return true;
   }
+  results_.records.note_input(record);
   results_.records.warn_if_split(record, options_.batch > 1);
   if (job_cache_ != nullptr && has_filling_job(partition) &&
       job_cache_->ends_before(partition.jobs.back(), record.stored.offset))

@@ -107,6 +107,10 @@ class ResultBuilder {
   [[nodiscard]] Result<void> send(TopicProducer& topic, PartitionId partition,
                                   const ProducerRecord& record);
 
+  /// Notes a record that a run with several records gets.
+  void note_input(const InputRecord& record) {
+    oldest_input_ = std::min(oldest_input_, record.stored.timestamp);
+  }
   /// Returns whether the runner must collect the keys of the input partition `id` in
   /// ResultOrigin::keys. They are needed if a result's partition may depend on whether its key
   /// occurred in the input.
@@ -165,6 +169,7 @@ class ResultBuilder {
                                                                   const JsonInput* fields,
                                                                   Pass pass);
   [[nodiscard]] TimestampMs inherited_time(TimestampMs time, const TopicProducer& topic);
+  [[nodiscard]] bool keeps_time(const ProducerRecord& result, const ResultOrigin& origin) const;
   void drop_dead_letter_headers(ProducerRecord& record);
   [[nodiscard]] bool hides_tombstone(const ResultOrigin& origin) const;
   void warn_about(const ParsedRecord& parsed, const Framer& framer);
@@ -184,6 +189,7 @@ class ResultBuilder {
   std::pair<int, std::string> checked_topic_{-1, {}};
   /// This caches for how many milliseconds the last target keeps a record.
   std::pair<const TopicProducer*, std::int64_t> age_limit_{nullptr, -1};
+  TimestampMs oldest_input_{INT64_MAX};
   std::vector<HeaderView> headers_;
   std::vector<HeaderView> kept_headers_;
   std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;

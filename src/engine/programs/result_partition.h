@@ -38,6 +38,8 @@ struct ResultRoute {
   /// The partitioner may place a result without a key. This is false in a replay, where such a
   /// result follows its input (rule 5).
   bool spreads = true;
+  /// The retention of the input topic, for results that keep their time. It is null in produce.
+  SourceRetention* source = nullptr;
 };
 
 /// Says how a result relates to its input.

@@ -61,6 +61,10 @@ Result<bool> CopySink::accept(ReplaySource& source, const RecordView& /*decoded*
     const auto assigned = target.assign(copy, partition_, {});
     if (!assigned && target.needs_key() && !is_stored()) return fail(assigned.error());
   }
+  // The shaper of a copy can only give it the current time.
+  if (auto kept = target.check_retention(partition_, copy.timestamp, source.retention);
+      !kept && !is_stored())
+    return kept;
   if (target.fits(copy) || is_stored()) return {};
   return fail(
       Errc::kTooLarge,

@@ -19,7 +19,9 @@ Result<void> ProgramSink::start() {
                           : keeps ? Copies::kKeepPartition
                                   : Copies::kAreHashed;
     job.partitions.push_back(
-        {s.at(), s.start, {.topic = s.target, .copies = copies, .spreads = false}});
+        {s.at(),
+         s.start,
+         {.topic = s.target, .copies = copies, .spreads = false, .source = s.retention}});
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));
   }
   TRY(open_result_encoder(options_.result_schemas, options.json, engine_.reporter, options.group));

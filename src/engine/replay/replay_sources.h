@@ -57,8 +57,9 @@ struct ReplaySource : PartitionReader {
   Offset synced;  ///< Everything below this is durable in the source.
   /// This is the first offset sent since the last checkpoint.
   Offset first_unsaved = kNoLimit;
-  TopicProducer* target = nullptr;      ///< It is set by ReplayTargets::open(), as is `rule`.
-  const PartitionRule* rule = nullptr;  ///< This chooses the target's partition.
+  TopicProducer* target = nullptr;       ///< It is set by ReplayTargets::open(), as is `rule`.
+  const PartitionRule* rule = nullptr;   ///< This chooses the target's partition.
+  SourceRetention* retention = nullptr;  ///< That of this topic; it is set with `rule`.
 
   /// Returns the target's partition for an unchanged copy of the current record.
   [[nodiscard]] PartitionId target_partition() const {

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "backend/admin.h"
+#include "backend/deletion/retention_guard.h"
 #include "engine/replay/replay_sources.h"
 #include "runtime/engine_context.h"
 
@@ -80,7 +81,8 @@ class ReplayTargets {
   const EngineContext& engine_;
   /// It is keyed by target topic. The sources point into it.
   std::map<std::string, PartitionRule> rules_;
-  std::unique_ptr<Admin> admin_;  ///< It is created when a target must grow.
+  std::map<std::string, SourceRetention> retentions_;  ///< The sources point into this one too.
+  std::unique_ptr<Admin> admin_;                       ///< It is created when a target must grow.
 };
 
 }  // namespace spool
