@@ -177,6 +177,40 @@ Result<void> apply_resize(reassign::Reassignment& moves, const std::vector<Topic
   return moves.execute();
 }
 
+/// Plans the change of every topic before any is altered. A topic that rejects a harmful change is
+/// reported and left out, so that the user does not confirm it in vain.
+Result<std::vector<RetentionChange>> plan_changes(TopicsCall& call, PlanSources& sources,
+                                                  const std::vector<TopicInfo>& topics,
+                                                  const TopicChange& change) {
+  std::vector<RetentionChange> plans;
+  for (const TopicInfo& topic : topics) {
+    RetentionChange plan(call, sources, topic);
+    TRY(plan.plan(change));
+    if (!plan.harm().empty())
+      if (const auto valid = call.admin->alter_topic(topic, change, true); !valid) {
+        call.failed(valid.error());
+        continue;
+      }
+    plans.push_back(std::move(plan));
+  }
+  return plans;
+}
+
+/// False if the user declines. A change that harms no stored record needs no confirmation.
+Result<bool> confirm_changes(const TopicsCall& call, std::vector<RetentionChange>& plans) {
+  if (call.args.has("yes") || call.args.has("dry-run")) return true;
+  std::vector<std::string> harms;
+  for (RetentionChange& plan : plans)
+    if (std::string harm = plan.harm(); !harm.empty()) {
+      plan.report_changes();
+      harms.push_back(std::move(harm));
+    }
+  if (harms.empty()) return true;
+  const std::string all = fmt::format("{}", fmt::join(harms, " and "));
+  TRY(may_ask(call.args, all));
+  return confirmed(call.args, call.endpoint.place(), fmt::format("go ahead with {}?", all));
+}
+
 }  // namespace
 
 Result<int> topics_create(TopicsCall& call) {
@@ -243,9 +277,14 @@ Result<int> topics_alter(TopicsCall& call) {
   TRY_ASSIGN(const bool resizes, plan_resize(moves, topics, change));
   PlanSources sources(call);
   std::map<TopicPartition, RetentionChange::Loss> losses;
-  for (const TopicInfo& topic : topics) {
-    RetentionChange retention(call, sources, topic);
-    TRY(retention.plan(change));
+  TRY_ASSIGN(auto plans, plan_changes(call, sources, topics, change));
+  TRY_ASSIGN(const bool agreed, confirm_changes(call, plans));
+  if (!agreed) {
+    console().error("nothing was altered");
+    return status::kFailure;
+  }
+  for (RetentionChange& retention : plans) {
+    const TopicInfo& topic = retention.topic();
     const auto after =
         alters ? call.admin->alter_topic(topic, change, dry_run) : Result<TopicInfo>(topic);
     if (!after) {

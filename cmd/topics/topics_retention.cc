@@ -1,6 +1,7 @@
 #include "topics/topics_retention.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -40,9 +41,15 @@ const char* deletes_later(const TopicsCall& call) {
 }  // namespace
 
 Result<void> RetentionChange::plan(const TopicChange& change) {
-  if (!may_delete_records(change) || !shows_counts(call_)) return {};
-  if (auto loaded = load_configs(change); !loaded) {
-    if (loaded.error().code == Errc::kCancelled) return loaded;
+  const bool asks = !call_.args.has("yes") && !call_.args.has("dry-run");
+  const bool grows = change.partitions > std::ssize(stored_.partitions);
+  if ((!may_delete_records(change) && !grows) || (!shows_counts(call_) && !asks)) return {};
+  only_lifts_limits_ = only_lifts_limits(change);
+  auto loaded = load_configs(change);
+  if (!loaded && loaded.error().code == Errc::kCancelled) return loaded;
+  if (grows && after_.config.compacts()) note_moved_keys();
+  if (!may_delete_records(change)) return {};
+  if (!loaded) {
     add_event(outlook_,
               fmt::format("cannot tell what the change deletes from topic '{}': {}", stored_.name,
                           loaded.error().summary()),
@@ -91,6 +98,19 @@ void RetentionChange::describe_effects() {
               fmt::format("topic '{}': compaction keeps only the latest record of each key, and no "
                           "record without a key",
                           stored_.name));
+}
+
+void RetentionChange::note_moved_keys() {
+  revives_keys_ = std::ranges::any_of(sources_.locate(before_), [](const auto& partition) {
+    const Result<Log>& log = partition.second;
+    return !log || log->range.start < log->range.end;
+  });
+  if (revives_keys_)
+    add_event(
+        changes_,
+        fmt::format("topic '{}' is compacted: a key that moves to another partition keeps its "
+                    "old record, which comes back if the key is deleted",
+                    stored_.name));
 }
 
 Result<void> RetentionChange::plan_partitions() {
@@ -306,9 +326,30 @@ void RetentionChange::report_deleted() const {
   }
 }
 
-void RetentionChange::report() const {
-  for (const Diagnostic& diagnostic : changes_)
+std::string RetentionChange::harm() const {
+  const Loss loss = total();
+  RecordCount records = loss.records;
+  records += loss.later;
+  const std::string topic = fmt::format("topic '{}'", stored_.name);
+  std::string out;
+  if (records.value > 0) {
+    out = fmt::format("deleting {} of {}", records_text(records), topic);
+  } else if (!records.exact && !only_lifts_limits_) {
+    out = "possibly deleting records of " + topic;
+  }
+  if (revives_keys_)
+    out +=
+        fmt::format("{}adding partitions to the compacted {}", out.empty() ? "" : " and ", topic);
+  return out;
+}
+
+void RetentionChange::report_changes() {
+  for (const Diagnostic& diagnostic : std::exchange(changes_, {}))
     console().report(diagnostic);
+}
+
+void RetentionChange::report() {
+  report_changes();
   // A broker may show the new log start offset only later.
   if (call_.args.has("dry-run") || effects_.drops_offloaded) {
     for (const Immediate& one : immediate_)

@@ -1,5 +1,6 @@
 #pragma once
-/// What `topics alter` deletes at once, and what its new configs will delete later.
+/// What `topics alter` deletes at once, what its new configs will delete later, and so whether it
+/// needs a confirmation.
 
 #include <map>
 #include <string>
@@ -31,12 +32,17 @@ class RetentionChange {
 
   /// Fails only if cancelled: a log that cannot be read must not keep a limit from being lifted.
   [[nodiscard]] Result<void> plan(const TopicChange& change);
+  /// What the user has to confirm, such as "deleting 7 records of topic 't'"; empty if nothing.
+  [[nodiscard]] std::string harm() const;
+  /// Says which limits the change tightens, for before a confirmation.
+  void report_changes();
   /// For after the change was made or validated.
-  void report() const;
+  void report();
   /// For after it failed, which it may do with records already deleted.
   void report_deleted() const;
   [[nodiscard]] const std::map<PartitionId, Loss>& losses() const { return losses_; }
   [[nodiscard]] Loss total() const;
+  [[nodiscard]] const TopicInfo& topic() const { return stored_; }
 
  private:
   struct Immediate {
@@ -55,6 +61,7 @@ class RetentionChange {
 
   [[nodiscard]] Result<void> load_configs(const TopicChange& change);
   void describe_effects();
+  void note_moved_keys();
   [[nodiscard]] Result<void> plan_partitions();
   [[nodiscard]] Result<void> plan_in_directory(PartitionId partition, const Log& log);
   [[nodiscard]] ClusterFacts ask_cluster(const PerPartition<Log>& logs);
@@ -82,6 +89,9 @@ class RetentionChange {
   std::map<PartitionId, Loss> losses_;
   bool expires_ = false;   ///< some records are left to retention
   bool compacts_ = false;  ///< or to compaction
+  /// Keys of a compacted topic move to new partitions, where their tombstones miss the old records.
+  bool revives_keys_ = false;
+  bool only_lifts_limits_ = false;  ///< so that it deletes nothing, whatever the other configs are
 };
 
 }  // namespace spool

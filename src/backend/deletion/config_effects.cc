@@ -51,6 +51,13 @@ bool may_delete_records(const TopicChange& change) {
          std::ranges::any_of(change.set, [&](const auto& pair) { return deletes(pair.first); });
 }
 
+bool only_lifts_limits(TopicChange change) {
+  std::erase_if(change.set, [](const auto& pair) {
+    return pair.first.starts_with("retention.") && pair.second == "-1";
+  });
+  return !may_delete_records(change);
+}
+
 std::int64_t size_limit(const TopicInfo& topic) {
   return topic.config.deletes() ? topic.config.retention_bytes() : -1;
 }

@@ -7,6 +7,8 @@ namespace spool {
 
 /// Whether the change names a config that can have one of the effects below.
 [[nodiscard]] bool may_delete_records(const TopicChange& change);
+/// Whether it names such configs only to make the retention unlimited.
+[[nodiscard]] bool only_lifts_limits(TopicChange change);
 /// The retention.bytes that applies, or -1.
 [[nodiscard]] std::int64_t size_limit(const TopicInfo& topic);
 
