@@ -84,7 +84,7 @@ def fill(root, rng, topic, count, jitter):
                 str(rng.choice((4000, 30_000, 200_000))), *(["--transaction"] if kind != "plain" else [])]
         spool(root, *argv, input="\n".join(lines).encode())
         if step == 1:
-            spool(root, "topics", "alter", topic, "-c", "cleanup.policy=compact")
+            spool(root, "topics", "alter", topic, "-c", "cleanup.policy=compact", "-y")
             spool(root, "topics", "compact", topic)
             spool(root, "topics", "alter", topic, "-c", "cleanup.policy=delete")  # abort() has no keys
     records = stored(root, topic)
