@@ -15,6 +15,7 @@
 #include "backend/resume/resume_file.h"
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
+#include "client/config/credentials.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "endpoint/offset_reset.h"
@@ -146,6 +147,8 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
       out.may_create_targets = !remote::is_false(property->second);
   auto translated = remote::translate_java_config(settings);
   if (!translated) return fail(settings.locate(translated.error()));
+  if (const auto named = remote::check_protocol_is_named(settings); !named)
+    return fail(settings.locate(named.error()));
   settings = std::move(translated->settings);
   if (!translated->skipped.empty())
     console().detail("skipping Java-only properties: " + translated->skipped);
@@ -267,6 +270,7 @@ Result<std::optional<remote::Settings>> configured_login(const std::string& serv
   if (settings.servers.empty()) settings.servers = servers;
   TRY(remote::resolve_servers(settings));
   TRY_ASSIGN(auto translated, remote::translate_java_config(settings));
+  TRY(remote::check_protocol_is_named(settings));
   return std::optional(std::move(translated.settings));
 }
 
@@ -454,7 +458,15 @@ bool names_target_cluster(const Args& args) {
 Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source) {
   const auto servers = args.value("to-bootstrap-server");
   auto file = args.value("to-command-config");
-  if (!file && !args.has("to-profile")) return cluster_endpoint(args, servers);
+  if (!file && !args.has("to-profile")) {
+    TRY_ASSIGN(Endpoint out, cluster_endpoint(args, servers));
+    if (!source.cluster || !remote::lends_credentials(*source.cluster, *out.cluster)) return out;
+    return fail(Errc::kUsage,
+                fmt::format("the source's credentials are not sent to '{}'", out.cluster->servers),
+                {"give the target its own client properties with --to-profile NAME or "
+                 "--to-command-config FILE",
+                 "for a target without TLS and login, add --to-command-config /dev/null"});
+  }
   if (!source.cluster && !names_schema(args))
     for (const OptionName name : OptionNames{"profile", "command-config"})
       if (args.has(name) && (file || name == "profile"))

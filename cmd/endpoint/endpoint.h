@@ -55,8 +55,8 @@ struct Endpoint {
 [[nodiscard]] std::vector<std::string> profiles_in(const std::optional<std::string>& file);
 
 /// The cluster that replay writes to. --to-profile or --to-command-config give it properties of
-/// its own; otherwise it has those of the source. It has `result_schemas` only if the results are
-/// for a registry of its own.
+/// its own; otherwise it has those of the source, which must not include credentials. It has
+/// `result_schemas` only if the results are for a registry of its own.
 [[nodiscard]] Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source);
 /// Null unless the source and the target of a replay have different schema registries.
 [[nodiscard]] std::unique_ptr<schema::CopiedIds> watch_copied_ids(const Args& args,

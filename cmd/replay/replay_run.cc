@@ -27,6 +27,7 @@
 #include "replay/replay_backlog.h"
 #include "replay/replay_options.h"
 #include "store/internal_topics.h"
+#include "store/new_directory.h"
 
 namespace spool {
 namespace {
@@ -315,6 +316,11 @@ Result<void> ReplayCommand::discover_readable(Source& source) const {
 }
 
 Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const SourceTopics& source) {
+  if (options_.to_dir && !to_->engine.dry_run) {
+    const Store::Options store = store_options(to_->engine);
+    TRY(make_dirs_for_copy(store.fs, *options_.to_dir, store.home,
+                           from_.cluster ? std::nullopt : std::optional(from_.engine.dir)));
+  }
   TRY_ASSIGN(auto destination, to_->open(Intent::kCreate));
   if (!from_.cluster && !to_->cluster) return destination;
   // A directory that a node of the cluster serves has the cluster's topics.

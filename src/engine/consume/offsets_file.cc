@@ -7,6 +7,7 @@
 #include "base/text_file.h"
 #include "group/commit_witness.h"
 #include "io/atomic_file.h"
+#include "io/umask.h"
 #include "store/store.h"
 
 namespace spool {
@@ -153,7 +154,7 @@ Result<void> update_offsets_file(Fs& fs, const std::string& path,
     text += fmt::format("{} {} {}\n", at.topic, at.partition.value(), offset.value());
   }
   const auto there = fs.stat(path);
-  return replace_file(fs, behind_links(path), text, there ? there->mode : kMode,
+  return replace_file(fs, behind_links(path), text, there ? there->mode : under_umask(kMode),
                       Durability::kNamed);
 }
 
