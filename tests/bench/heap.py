@@ -82,7 +82,7 @@ def measure(cluster, root, commits):
             assert processes["tail"].stdout.readline() == line
             if n == 0:
                 for topic in INTERNAL_TOPICS:
-                    cluster.remote("topics", "alter", topic, "-c", "segment.bytes=1M")
+                    cluster.remote("topics", "alter", topic, "-c", "segment.bytes=1M", "-y")
             part = lowest[n * PARTS // commits]
             for name, process in processes.items() if n % 10 == 0 else ():
                 heap = int((root / str(process.pid)).read_text()) // 1000

@@ -98,10 +98,10 @@ class Stress:
             elif what == "delete":
                 self.run(who, (0, 3), "topics", "delete", topic, "-y")
             elif what == "alter":
-                self.run(who, (0, 3), "topics", "alter", topic, "-c",
+                self.run(who, (0, 3), "topics", "alter", topic, "-y", "-c",
                          f"segment.ms={rng.randint(1, 10**6)}", "--delete-config", "flush.ms")
             elif what == "grow":
-                self.run(who, (0, 2, 3), "topics", "alter", topic, "-p", str(rng.randint(1, 4)))
+                self.run(who, (0, 2, 3), "topics", "alter", topic, "-y", "-p", str(rng.randint(1, 4)))
             elif what == "trim":
                 self.run(who, (0, 1, 3), "topics", "trim", topic, "-y", "-q", "-o",
                          rng.choice(("100", "1000", "-50", "-1", "+10")))

@@ -274,7 +274,7 @@ class Generator:
         elif action == "grow":
             count = self.pick(1, 2, 3, 4)
             self.partitions[topic] = max(count, self.partitions[topic])
-            command = f"alter {topic} -p {count}"
+            command = f"alter {topic} -y -p {count}"
         else:
             command = words(f"alter {topic}", self.pick("-c max.message.bytes=99999", "-c retention.bytes=9999999",
                                                         "--delete-config max.message.bytes"))

@@ -16,7 +16,7 @@ def write(cluster, topic):
 
 def make(cluster, topic, replicas, config):
     eventually("the topic", lambda: create(cluster.servers[1], topic, assignment=replicas) == 0)
-    cluster.remote("topics", "alter", topic, "-c", config)
+    cluster.remote("topics", "alter", topic, "-y", "-c", config)
     eventually("a record", lambda: write(cluster, topic) == 0)
 
 

@@ -14,7 +14,7 @@ cat >records <<'E2'
 E2
 spool topics create t -p 3 -c max.message.bytes=2000000
 spool produce t -J <records
-spool topics alter t -c cleanup.policy=compact >/dev/null
+spool topics alter t -c cleanup.policy=compact -y >/dev/null
 
 # To standard output, as consume prints, partitions merged by time.
 run spool replay t -J

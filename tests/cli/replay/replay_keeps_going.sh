@@ -145,7 +145,7 @@ others=$(printed other)
 dump append consume -b "$b"
 expect_eq "$others" "$(printed other)" 'records of a segment that the cleaner cannot take'
 # The cleaner can take an update once its segment is closed.
-spool topics alter -b "$b" keys -c segment.bytes=1M >/dev/null
+spool topics alter -b "$b" keys -c segment.bytes=1M -y >/dev/null
 roll() {
 	seq -f 'rolled:%0600000g' 3 | spool produce -d "$D" keys -K: -p 1
 }

@@ -176,7 +176,7 @@ def main():
         for key_type, topic in enumerate((OFFSETS, TRANSACTIONS)):
             Client(cluster.servers[1]).ask(10, 1, string("any") + bytes([key_type]))
             cluster.all_in_sync(topic)
-            cluster.spool(1, "topics", "alter", topic, "-c", "segment.ms=400")
+            cluster.spool(1, "topics", "alter", topic, "-c", "segment.ms=400", "-y")
         load = Load(cluster)
         workers = [pool.submit(load.run, step) for step in (load.produce, load.commit, load.transact)]
         try:

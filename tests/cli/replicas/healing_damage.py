@@ -80,7 +80,7 @@ def test_an_end_that_every_replica_lost_is_reported():
             cluster.start(node)
         cluster.wait_log("single-0 is offline, and this node has none of its records")
         cluster.wait_log("t-0 is offline, and this node lacks the acknowledged records at offsets 320 to 399")
-        cluster.remote("topics", "alter", "t", "-c", "unclean.leader.election.enable=true")
+        cluster.remote("topics", "alter", "t", "-c", "unclean.leader.election.enable=true", "-y")
         cluster.wait_log("t-0: leading without the acknowledged records at offsets 320 to 399")
 
 

@@ -73,7 +73,7 @@ def test_an_empty_mount_restarts_no_partition():
         shutil.rmtree(directory)
         cluster.start(3)
         cluster.wait_ready()
-        cluster.remote("topics", "alter", "single", "-c", "unclean.leader.election.enable=true")
+        cluster.remote("topics", "alter", "single", "-c", "unclean.leader.election.enable=true", "-y")
         equal(cluster.remote("produce", "single", "--report", stdin="new\n").stdout, "0 100\n")
         equal(cluster.remote("consume", "single").stdout, "new\n")
 

@@ -12,7 +12,7 @@ def run(cluster, config, restart):
     topic = f"{config}-{'restarted' if restart else 'running'}"
 
     def change(value):
-        cluster.remote("topics", "alter", topic, "-c", f"{config}={value}")
+        cluster.remote("topics", "alter", topic, "-c", f"{config}={value}", "-y")
         for node in list(cluster.servers) if restart else ():
             cluster.restart(node)
 

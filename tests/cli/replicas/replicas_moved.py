@@ -263,7 +263,7 @@ def test_copies_gaps(cluster):
     cluster.kill(1)
     cluster.start(1, "-c", "log.retention.check.interval.ms=100")
     equal(create(cluster.servers[3], "gaps", assignment=[1]), 0)
-    spool("topics", "alter", *there, "gaps", "-c", "cleanup.policy=compact",
+    spool("topics", "alter", *there, "gaps", "-c", "cleanup.policy=compact", "-y",
           "-c", "max.compaction.lag.ms=1", "-c", "min.cleanable.dirty.ratio=0")
     spool("produce", *there, "gaps", "-K:", "--batch-bytes", "1", given=b"a:0\nb:1\nb:2\nc:3\n")
     eventually("a compaction", compacted)

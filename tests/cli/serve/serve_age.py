@@ -60,7 +60,7 @@ def test_compaction_drops_expired_producers(root):
     for producer in resumable, *range(2 * LATEST_KEPT):
         equal(client.produce("t", batch([b"keyless"], producer, 0, 0, at=1000), acks=1)[0], 0)
     server.end()
-    spool(root, "topics", "alter", "t", "-c", "cleanup.policy=compact")
+    spool(root, "topics", "alter", "t", "-c", "cleanup.policy=compact", "-y")
     spool(root, "topics", "compact", "t")
     log = b"".join(path.read_bytes() for path in sorted(Path(root, "t-0").glob("*.log")))
     equal([header[0] for header in struct.iter_unpack(">43xq10x", log)],

@@ -195,7 +195,7 @@ def await_compaction(client, topic):
 def test_compaction_without_a_roll(directory, client):
     topics(directory, "create", "idle", "segment.ms=1000")
     fill_segments(client, "idle")
-    topics(directory, "alter", "idle", "cleanup.policy=compact")
+    subprocess.run([SPOOL, "-d", directory, "topics", "alter", "idle", "-ccleanup.policy=compact", "-y"], check=True)
     await_compaction(client, "idle")
 
 

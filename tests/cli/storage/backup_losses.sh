@@ -154,15 +154,18 @@ named t-0/readme
 
 # A broker's default is named even after it has stopped.
 spool topics alter t --delete-config retention.ms -q >/dev/null
-for hours in 1000 -1; do
+for hours in 1000 2000; do
 	: >address
 	start spool serve --listen 127.0.0.1:0 --print-address -c log.retention.hours=$hours >address
 	eventually 30 grep -q BROKERS address
 	kill "$pid"
 	finish "$pid" 30
-	named "log.retention.ms=$((hours < 0 ? -1 : hours * 3600000)),"
+	named "log.retention.ms=$((hours * 3600000)),"
 done
-cmp "$D/spool.defaults" "$(dirname "$script")/startup_v1.defaults"
+cp "$(dirname "$script")/startup_v1.defaults" "$D/spool.defaults"
+backup
+expect_ok
+grep -qx 'default log.retention.ms -1' bak/spool.backup || fail 'the default is not recorded'
 damage "$D/spool.cluster-id" cluster
 backup
 expect_status 6

@@ -10,43 +10,15 @@ BACKUP = "spool topics backup nightly"
 RESTORE = "spool topics restore nightly"
 
 
-def lowered_age():
-    run(f"seq 5 | spool produce t --timestamp 3d && {BACKUP}")
-    run("spool topics alter t -c retention.ms=7d")
-    assert not run(BACKUP).err
-    run("spool topics alter t -c retention.ms=7")
-    early = run(f"{BACKUP} -q")
-    assert "will drop offsets 0 to 4 of t-0" in early.err, early
-    early.follow()
-    assert not run(f"spool topics compact t -q && {BACKUP}").err
-    assert len(values("t", "-d nightly")) == 5
-    run("spool topics alter t -c retention.ms=7 && spool topics compact t")
-    assert "drops offsets 0 to 4 of t-0" in run(f"{BACKUP} -q").err
-    assert not values("t", "-d nightly") and not run(BACKUP).err
-
-
-def already_expired():
-    run("spool topics create t -c retention.ms=2d && seq 5 | spool produce t --timestamp 3d")
-    run(f"{BACKUP} && spool topics alter t -c retention.ms=1d && spool topics compact t")
-    assert not run(BACKUP).err
-
-
-def lowered_size():
-    for topic, segment_bytes in ("many", 1 << 20), ("one", 1 << 30):
-        run(f"seq -f %0100g 40000 | spool produce {topic} --config-topic segment.bytes={segment_bytes} && {BACKUP}")
-        run(f"spool topics alter {topic} -c retention.bytes=1MB")
-        run(f"{BACKUP} -q").hint("retention.bytes was lowered")
-        assert not run(BACKUP).err
-
-
 def expired_in_backup():
     changes = {"own": "-c retention.ms=1d", "unset": "--delete-config retention.ms", "long": "-c retention.ms=30d",
                "table": "-c retention.ms=1d -c cleanup.policy=compact"}
     for topic, change in changes.items():
-        run(f"seq -f %g:v 5 | spool produce {topic} -K: --timestamp 9d && spool topics alter {topic} {change}")
+        run(f"seq -f %g:v 5 | spool produce {topic} -K: --timestamp 9d && spool topics alter {topic} {change} -y")
+    run("spool serve --listen 127.0.0.1:0 --stdin-eof-exits -c log.retention.hours=168")
     run(f"{BACKUP} && rm -r log")
     plan, done = run(f"{RESTORE} -q --dry-run"), run(f"{RESTORE} -q")
-    assert plan.err == done.err and done.err.count("warning") == 2, done
+    assert plan.err == done.err and done.err.count("warning") == 3, done
     assert "offsets 0 to 4 of own-0" in done.err and "a broker with log.retention.ms=604800000" in done.err, done
     done.follow("alter own")
     run("spool topics compact own")
@@ -80,4 +52,4 @@ def kinds_of_file():
     assert unsafe.exists() and not safe.exists()
 
 
-main(lowered_age, already_expired, lowered_size, expired_in_backup, groups_of_earlier_topics, kinds_of_file)
+main(expired_in_backup, groups_of_earlier_topics, kinds_of_file)

@@ -91,7 +91,7 @@ def check_seed(root, seed):
     spool(root / "log", "topics", "verify")
     equal(offsets(root / "log"), live)
 
-    spool(mixed, "topics", "alter", "t", "-c", "cleanup.policy=compact,delete", "-c", "retention.ms=-1")
+    spool(mixed, "topics", "alter", "t", "-c", "cleanup.policy=compact,delete", "-c", "retention.ms=-1", "-y")
     spool(mixed, "topics", "trim", "t", "-o", "25", "-y")
     assert set(offsets(mixed)) >= set(since(25))
 

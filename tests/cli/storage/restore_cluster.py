@@ -20,7 +20,7 @@ def recipe():
     with broker() as address:
         cluster = f"-b {address}"
         load = f"spool produce t lines --resume job {cluster}"
-        run(f"spool topics create t {cluster} && spool topics alter t --delete-config retention.ms {cluster}")
+        run(f"spool topics create t {cluster} && spool topics alter t --delete-config retention.ms -y {cluster}")
         for first in 1, 11, 21:
             run(f"seq {first} {first + 9} >>lines && {load}")
         run(f"spool consume t -g half -c 15 {cluster} && touch positions && {SINK} {cluster} && cp job job.saved")

@@ -47,7 +47,7 @@ stop_broker
 spool topics delete record marker compacted -d "$D" -y
 spool topics restore backup -d "$D" >/dev/null 2>&1
 put marker other --transaction
-spool topics alter compacted -d "$D" -c cleanup.policy=compact -q
+spool topics alter compacted -d "$D" -c cleanup.policy=compact -y -q
 for topic in record compacted; do put "$topic" a && put "$topic" b; done
 for topic in $topics; do put "$topic" 3; done
 spool topics compact compacted -d "$D" -q

@@ -104,11 +104,11 @@ def test_retention_trim_and_delete(root):
     assert log.run("consume", "t") == lines(150, 310)
     assert [base for base, _, _ in log.manifest()] == [100, 200]
     log.check_objects(own())
-    log.run("topics", "alter", "t", "-c", "retention.bytes=500")
+    log.run("topics", "alter", "t", "-c", "retention.bytes=500", "-y")
     log.run("topics", "compact", "t")
     assert log.run("consume", "t") == lines(200, 310)
     log.check_objects(own())
-    log.run("topics", "alter", "t", "-c", "retention.ms=1d")
+    log.run("topics", "alter", "t", "-c", "retention.ms=1d", "-y")
     log.run("topics", "compact", "t")
     assert log.run("consume", "t") == lines(300, 310) and log.manifest() == []
     log.run("topics", "offload", "--roll")
@@ -168,7 +168,7 @@ def test_turning_it_off(root):
     log.run("topics", "alter", "t", "-c", "remote.log.copy.disable=true")
     log.run("topics", "offload", "--roll")
     assert log.local_segments() == [300, 310] and log.run("consume", "t") == lines(0, 310)
-    log.run("topics", "alter", "t", "-c", "remote.storage.enable=false", "-c", "remote.log.delete.on.disable=true")
+    log.run("topics", "alter", "t", "-c", "remote.storage.enable=false", "-c", "remote.log.delete.on.disable=true", "-y")
     assert log.run("consume", "t") == lines(300, 310) and log.manifest() == []
     log.check_objects(files_in(root / "store"))
 

@@ -20,7 +20,7 @@ capped() {
 }
 
 seq -f '%0100g' 90000 | spool produce t --batch-bytes 16k
-run spool topics alter t -c retention.bytes=2MB
+run spool topics alter t -c retention.bytes=2MB -y
 expect_plan
 capped t 90000
 expect_eq 2000000 "$(spool topics describe t | sed -n 's/.*retention.bytes=\([0-9]*\).*/\1/p')"
@@ -30,7 +30,7 @@ spool topics delete t -y
 
 seq -f '%0100g' 100000 | spool produce full --batch-bytes 16k
 ! cat /dev/zero >small/filler 2>err || fail "the disk did not fill"
-run spool topics alter full -c retention.bytes=2MiB
+run spool topics alter full -c retention.bytes=2MiB -y
 expect_plan
 capped full 100000
 spool produce full --value more
@@ -47,7 +47,7 @@ log=$SPOOL_DIR/torn-0/00000000000000000000.log
 printf XXXX | dd of="$log" bs=1 seek=5000000 conv=notrunc status=none
 cksum <"$log" >before
 for size in 2MB 3MB; do
-	run spool topics alter torn -c "retention.bytes=$size"
+	run spool topics alter torn -c "retention.bytes=$size" -y
 	expect_status 6
 	cksum <"$log" | cmp - before
 	: >"$SPOOL_DIR/torn-0/spool.state"

@@ -20,7 +20,7 @@ expect_out ''
 expect_err_has 't-0: 1 records were removed'
 run spool consume t -F '%o %k %V\n'
 expect_out '2 a 1\n3 b -1\n4 c 1\n'
-run spool topics alter t -c delete.retention.ms=0
+run spool topics alter t -c delete.retention.ms=0 -y
 printf 'd:1\nd:\n' | spool produce t -K: -Z
 run spool topics compact t
 run spool topics compact t

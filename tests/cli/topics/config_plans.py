@@ -106,7 +106,7 @@ def test_every_config(root):
     for change, topics in changes():
         copy = Directory(shutil.copytree(log.path, root / "copy"))  # which never deletes the original's objects
         planned = plan(copy, "alter", *topics, change)
-        copy.run("topics", "alter", *topics, change)
+        copy.run("topics", "alter", *topics, change, "-y")
         for _ in range(2):  # the second run deletes tombstones
             copy.run("topics", "compact", *topics)
         left = copy.run("consume", *topics, "-F", r"%t\n").split()
@@ -137,7 +137,7 @@ def test_changes_that_make_a_broker_delete(root):
         before, count = offsets(log, topic), 150 if topic == "tiered" else 2
         for where in None, server:
             equal(plan(log, "alter", topic, "-c", change, server=where), {topic: count})
-        log.run("topics", "alter", topic, "-c", change)
+        log.run("topics", "alter", topic, "-c", change, "-y")
         log.run("produce", topic, "-K:", stdin="new:1\n")
         until(change, lambda t=topic, b=before, n=count: len(b - offsets(log, t)) == n)
 
@@ -164,7 +164,7 @@ def test_json_lists_what_only_retention_deletes(root):
     log = Directory(root)
     for topic, policy in ("plain", "delete"), ("both", "compact,delete"):
         log.run("produce", topic, "-K:", "--timestamp", "3d", stdin="a:1\nb:2\n")
-        log.run("topics", "alter", topic, "-cretention.ms=1d", f"-ccleanup.policy={policy}")
+        log.run("topics", "alter", topic, "-cretention.ms=1d", "-y", f"-ccleanup.policy={policy}")
         for how in [], ["--if-due"]:
             equal(plan(log, "compact", topic, *how), {topic: 2})
 

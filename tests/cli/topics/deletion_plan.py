@@ -24,15 +24,15 @@ def check_seed(root, seed):
             topic.trim(rng)
         elif step == "age":
             days -= rng.randint(1, 4)
-            equal(topic.change("alter", "-c", f"retention.ms={days}d")[0], [])
+            equal(topic.change("alter", "-y", "-c", f"retention.ms={days}d")[0], [])
         elif step == "size":
             sized, limit = True, rng.randrange(150_000, 400_000)
-            gone, _ = topic.change("alter", "-c", f"retention.bytes={limit}")
+            gone, _ = topic.change("alter", "-y", "-c", f"retention.bytes={limit}")
             equal(gone, before[:len(gone)])
             assert topic.read()[2] >= min(size, limit) - (128 << 10), seed
         elif step == "policy":
             compacted = True
-            equal(topic.change("alter", "-c", "cleanup.policy=compact,delete")[0], [])
+            equal(topic.change("alter", "-y", "-c", "cleanup.policy=compact,delete")[0], [])
         else:
             gone, _ = topic.change("compact")
             cutoff = NOW - days * DAY if days < 10 else -1
@@ -56,13 +56,13 @@ def test_dry_runs_equal_runs(root):
 def test_through_a_broker(root):
     rng = random.Random(1)
     topics = [Topic(root, f"t{n}").generate(rng, leave_open=False) for n in range(4)]
-    server = Server(root)
+    server = Server(root, "-c", "log.retention.hours=168")
     for topic in topics[::2]:
         topic.where = ["-b", f"127.0.0.1:{server.port}"]
     for topic in topics:
         topic.trim(rng)
         topic.trim(rng)
-        gone, said = topic.change("alter", "--delete-config", "retention.ms")
+        gone, said = topic.change("alter", "-y", "--delete-config", "retention.ms")
         assert not gone and "shortens retention.ms from unlimited to 7d" in said, said
 
 

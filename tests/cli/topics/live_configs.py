@@ -175,7 +175,7 @@ def run(row, kind, alter=True, restart=False):
             if restart:
                 running.close()
             if alter:
-                spool(directory, "topics", "alter", "t", *options(row.change))
+                spool(directory, "topics", "alter", "t", "-y", *options(row.change))
             if restart:
                 running.callback(close, writer := kind(directory))
             stored = send_all(writer, row.after)

@@ -32,6 +32,6 @@ expect_err "spool: configs 'preallocate', 'file.delete.delay.ms' have no effect 
 
 # No newer record replaces one without a key.
 seq 5 | spool produce keyless
-spool topics alter keyless -c cleanup.policy=compact -q
+spool topics alter keyless -c cleanup.policy=compact -y -q
 run spool topics compact keyless
 expect_err_has '5 without a key'

@@ -184,7 +184,7 @@ def check_compacted_topic(place):
                         "-c segment.ms=100 -c min.cleanable.dirty.ratio=0")
         eventually("a compaction", is_compacted)
         # A segment that is rolled during a read would justify a warning.
-        shell.stderr_of("spool topics alter table -c segment.ms=1d")
+        shell.stderr_of("spool topics alter table -c segment.ms=1d -y")
         if place == "broker":
             server = Server(shell.env.pop("SPOOL_DIR"))
             shell.callback(server.end)
