@@ -1,7 +1,7 @@
 #!/bin/bash
 # ctest: long slow
-# What a reader has not taken is not committed: exact counts for pipes, files, full disks and
-# signals.
+# What a reader has not come back after is not committed: exact counts for pipes, files, full disks
+# and signals.
 # shellcheck source=tests/cli/common.sh
 . "$(dirname "$0")/../common.sh"
 need dd
@@ -9,6 +9,14 @@ need dd
 # committed GROUP: the offset of t-0, or nothing.
 committed() {
 	spool groups export "$1" | sed -n 's/^t,0,//p'
+}
+# take BYTES: reads that many, and comes back for a few of the next record, so that spool can see it.
+take() {
+	dd bs="$1" count=1 iflag=fullblock 2>/dev/null >taken
+	for _ in $(seq 10); do
+		sleep 0.1
+		dd bs=1 count=1 2>/dev/null >/dev/null
+	done
 }
 # A record prints as 100 bytes.
 for i in $(seq 1000 1999); do
@@ -18,8 +26,7 @@ done | spool produce t
 # The reader takes 1000 bytes of what is in the pipe, and leaves: ten records.
 set +e
 spool consume t -g dd 2>"$T/err" | (
-	dd bs=1000 count=1 iflag=fullblock 2>/dev/null >taken
-	sleep 1
+	take 1000
 )
 statuses=("${PIPESTATUS[@]}")
 set -e
@@ -27,11 +34,12 @@ expect_eq 141 "${statuses[0]}" 'status'
 expect_err_has 'exited early' 'up to offset 10'
 expect_eq 1000 "$(wc -c <taken)" 'bytes taken'
 expect_eq 10 "$(committed dd)" 'committed'
-# Within the eleventh: still ten.
+# One read shows nothing.
 set +e
 spool consume t -g torn 2>"$T/err" | dd bs=1050 count=1 iflag=fullblock 2>/dev/null >taken
 set -e
-expect_eq 10 "$(committed torn)" 'committed of a torn record'
+expect_err_has 'exited early' 'has not moved' '-c N'
+expect_eq 0 "$(committed torn)" 'committed of a single read'
 
 # A reader that takes the last while it is looked whether he has: nothing is left.
 printf '%d\n' 1 2 3 | spool produce quick
@@ -52,7 +60,7 @@ status=0
 spool consume few -g wait >fifo 2>err || status=$?
 expect_status 1
 expect_err_has '3 records are not committed' '--commit end'
-expect_eq '' "$(spool groups list | grep -x wait || true)" 'no commit'
+expect_eq few,0,0 "$(spool groups export wait)" 'committed'
 head -c 300 <&7 >taken
 run spool consume few -g wait --commit end
 expect_ok
@@ -73,7 +81,7 @@ spool consume t -g term >blocked &
 pid=$!
 pids="$pids $pid"
 exec 8<blocked
-head -c 500 <&8 >taken
+take 500 <&8
 eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
@@ -169,7 +177,7 @@ spool consume t -f -g endpipe --commit end >blocked &
 pid=$!
 pids="$pids $pid"
 exec 8<blocked
-head -c 500 <&8 >taken
+take 500 <&8
 eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
@@ -179,8 +187,7 @@ exec 8<&-
 # A reader that leaves.
 set +e
 spool consume t -g left --commit end 2>"$T/err" | (
-	dd bs=1000 count=1 iflag=fullblock 2>/dev/null >taken
-	sleep 1
+	take 1000
 )
 statuses=("${PIPESTATUS[@]}")
 set -e

@@ -18,7 +18,9 @@ def refused(run, group, options=""):
     before = run(f"groups export {group}", None)
     equal(run(f"consume t -g {group} {options}", 4), [])
     assert "--peek" in run.said and "--commit written" in run.said, run.said
+    said = run.said
     equal(run(f"groups export {group}", None), before)
+    return said
 
 
 def test_a_stage(root):
@@ -60,8 +62,7 @@ def test_live_members(root):
     eventually("the member", shown.read_text)
     cluster = run.where
     for run.where in ["-d", "log"], cluster:
-        refused(run, "g")
-        assert "-X client.id=billing" in run.said, run.said
+        assert "-X client.id=billing" in refused(run, "g")
     for options in "-X client.id=billing", "--commit written":
         run(f"consume t -g g -c 0 {options}")
 

@@ -116,7 +116,7 @@ def test_a_backlog_in_partitions_without_offsets(root):
 def test_a_run_without_its_target_is_undone(root):
     for run in both(root):
         stage = "consume t -g g --to out"
-        for end, options in (3, ""), (6, "--to other"):
+        for end, options in (3, "--commit written"), (6, "--to other"):
             run("produce t", text=numbers(end - 1, end - 3))
             run(stage)
             equal(run.said, "")
@@ -138,7 +138,7 @@ def test_a_try_without_a_target_is_noticed(root):
         for tries, way_back in (1, "--to-earliest"), (1, "--undo="), (2, "--undo="):
             for _ in range(tries):
                 run("produce t --value 1")
-                run("consume t -g g --exec cat --dead-letter dlq")
+                run("consume t -g g --exec cat --dead-letter dlq --commit written")
             run(stage)
             equal(run.said.count("warning"), 1)
             assert "last ran without --to" in run.said and way_back in hinted(run, "reset-offsets"), run.said
@@ -147,7 +147,7 @@ def test_a_try_without_a_target_is_noticed(root):
             equal((run.said, run("consume out")), ("", run("consume t")))
         for options in "", "--dead-letter dlq":
             run("produce t --value 1")
-            run(f"consume t -g g --exec cat {options}")
+            run(f"consume t -g g --exec cat --commit written {options}")
             run("reset-offsets -g g -t t --to-current -y")
             run(stage)
             equal(run.said, "")

@@ -37,7 +37,7 @@ def check_look(*where):
     for topics, records in (["t"], "234"), (["--include", "t"], "234"), (["t", "-p", "1"], "34"):
         done = run_ok(*look, *topics)
         equal((sorted(done.stdout.split()), done.stderr), (list(records), ""))
-    equal(run_ok("groups", "export", "g", *where).stdout, "t,0,1\n")
+    equal(run_ok("groups", "export", "g", *where).stdout, "t,0,1\nt,1,0\n")
 
 
 def test_look_in_directory(root):
@@ -100,7 +100,7 @@ def test_a_run_that_commits_warns_once(root):
     where = ("-b", server.address, QUICK_REBALANCE)
     start_member(*where, "-Xclient.id=billing")
     spool(root, "topics", "create", "out")
-    for target in (), ("--to", "out"):
+    for target in ("--commit", "written"), ("--to", "out"):
         spool(root, "produce", "t", "--partitioner", "rr", input=b"5\n6\n")
         said = run_ok("consume", "t", "-g", "g", "-c", "1", *target, *where, XDG_STATE_HOME=root + "/state").stderr
         equal((said.count("warning:"), "is in use by another application" in said), (1, True))

@@ -132,9 +132,9 @@ def test_reports_for_a_terminal(root):
     for program in [], ["--exec", "cat"]:
         has(on_terminal(log, "consume", "t", "-n", "5", "--grep", "7", *program)[1], "left 1 of the last 5")
     equal(on_terminal(log, "consume", "t", "-n", "2", "--grep", "2")[1], "28\n29\n")
-    has(shell_on_terminal(log, "{spool} consume t -g g -f | head -n 1"), "exited early", "t-0 up to offset 30")
-    hint = shell_on_terminal(log, "({spool} consume t -g counted -f -c 99 | head -n 1) 2>&1 | grep hint: >&2")
-    assert "did not use" in hint and "-c N" not in hint, hint
+    has(shell_on_terminal(log, "{spool} consume t -g g -f | head -n 1"), "exited early", "has not moved")
+    said = shell_on_terminal(log, "({spool} consume t -g counted -f -c 99 | head -n 1) 2>&1 | grep : >&2")
+    assert "exited early" in said and "-c N" not in said, said
     has(shell_on_terminal(log, "{spool} consume t -g whole | cat; echo done >&2"), "done")
     has(shell_on_terminal(log, "{spool} serve --listen 127.0.0.1:0 --stdin-eof-exits"), "serving", "on 127.0.0.1:")
 
