@@ -21,14 +21,10 @@ void hint_before_input(const ProduceOptions& options, const Args& args);
 /// For a topic that exists already: that --config-topic or --partitions do not apply to it.
 void hint_if_topic_differs(const ProduceOptions& options, const Args& args, const TopicInfo& topic);
 
-/// With the first buffer of each input: that it is indented JSON, which is being read as lines.
-/// `name` is empty for standard input.
-void hint_at_start(const ProduceOptions& options, std::string_view name,
-                   std::string_view first_bytes);
-
-/// Likewise: that it is compressed and was not unpacked, or is otherwise not text.
-void hint_if_binary(const ProduceOptions& options, std::string_view name,
-                    std::string_view first_bytes);
+/// With the first buffer of each input: that it is not text, or is indented JSON that is being read
+/// as lines. `name` is empty for standard input.
+void hint_about_input(const ProduceOptions& options, std::string_view name,
+                      std::string_view first_bytes);
 
 /// The running command, with these changes, for one pass over only this file.
 [[nodiscard]] std::string command_for_file(const ProduceOptions& options, const Args& args,

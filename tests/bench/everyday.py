@@ -22,6 +22,7 @@ import run
 import search
 
 PROGRAM = "--jq 'select(.amount > 100) | {id, user, eur: (.amount * 2), c: (.country | ascii_downcase)}'"
+TYPED_CSV = "--input csv --columns id:int,amount:number,paid:bool"
 COUNTRIES = "BR", "DE", "FR", "GB", "IN", "JP", "PL", "US"
 
 
@@ -65,11 +66,20 @@ class Everyday(search.Search):
 
     def gzip_read(self, name):
         self.shell_seconds("gzip -3 <all.json >all.gz")
-        return self.beside(f"{name}-cpu", "spool produce t all.gz", "gzip -dc all.gz", 0.5,
+        return self.beside(f"{name}-cpu", "spool produce t all.gz --on-bad skip", "gzip -dc all.gz", 0.5,
                            "spool consume t | cmp - all.json")
 
+    def first_pass(self, name):
+        """A load that skips bad records has no first pass."""
+        self.shell_seconds("spool -d dump produce t all.json && spool -d dump consume t -J >all.dump")
+        for kind, source, limit in (("lines", "all.json", 1.1), ("csv", f"all.csv {TYPED_CSV}", 1.6),
+                                    ("dump", "all.dump -J", 1.8)):
+            load = f"spool produce t {source}"
+            yield from self.beside(f"{name}-{kind}-cpu", load, f"{load} --on-bad skip", limit,
+                                   "spool consume t | cmp - all.json")
+
     def csv(self, name):
-        load = "spool produce t all.csv --input csv --columns id:int,amount:number,paid:bool"
+        load = f"spool produce t all.csv {TYPED_CSV} --on-bad skip"
         return self.beside(f"{name}-cpu", load, "spool produce t all.json", 4, "spool consume t | cmp - all.json")
 
     def jq(self, name):
@@ -225,7 +235,8 @@ class Everyday(search.Search):
         return self.beside(f"{name}-cpu", " ".join([read, *options]), f"{read} {options[-1]}", 2,
                            "grep -Ff users all.json | cmp - out")
 
-    CASES = (("gzip-write", gzip_write), ("gzip-read", gzip_read), ("typed-csv", csv), ("stored-jq", jq),
+    CASES = (("gzip-write", gzip_write), ("gzip-read", gzip_read), ("typed-csv", csv),
+             ("first-pass", first_pass), ("stored-jq", jq),
              ("tail", tail), ("pipe", pipe), ("resume-wide", resume), ("status", status), ("views", views),
              ("protobuf", protobuf), ("files-jq", files_jq), ("files-exec", files_exec),
              ("dead-letters", dead_letters), ("group-pipe", group_pipe), ("nested-results", nested_results),

@@ -1,10 +1,14 @@
 #!/bin/sh
-# A line that does not fit stops produce and is named; what came before it is stored. --on-bad says
-# otherwise.
+# A line that does not fit stops produce and is named; what came before it in a pipe is stored.
+# --on-bad says otherwise.
 . "$(dirname "$0")/../common.sh"
 
+piped() {
+	run sh -c 'cat in | spool produce "$@"' sh "$@"
+}
+
 printf 'k:v\nnokey\n' >in
-run spool produce t -K: <in
+piped t -K:
 expect_status 5
 expect_out ''
 expect_err_has 'spool: ' 'line 2'
@@ -27,7 +31,7 @@ expect_out 'k=v\nl=w\n'
 
 # JSON that is none, and JSON that is no record.
 printf '{"value":"a"}\n{"value":\n' >in
-run spool produce json -J <in
+piped json -J
 expect_status 5
 expect_err_has 'line 2'
 expect_eq 1 "$(records json)" 'records'
@@ -37,7 +41,7 @@ expect_status 5
 expect_err_has 'line 2'
 printf '{"value":"a"}\n{"value":"b","partition":7}\n' >in
 spool topics create partition
-run spool produce partition -J <in
+piped partition -J
 expect_status 5
 expect_err_has 'line 2' 7
 expect_eq 1 "$(records partition)" 'records'
@@ -58,7 +62,7 @@ expect_eq 3 "$(records compacted)"
 
 # A format does not join a line that does not fit with the next one.
 printf 'a b\nc\nd e\n' >in
-run spool produce format -F '%k %v\n' <in
+piped format -F '%k %v\n'
 expect_status 5
 expect_err "spool: line 2: no ' ' after the key that begins at byte 1\\nspool: stored 1 record in topic 'format'
 hint: another run would store them again, so first remove them from the input

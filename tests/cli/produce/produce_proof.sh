@@ -19,7 +19,7 @@ again() {
 }
 # refused OPTION..: nothing is stored, and a file that was read like this is never deleted.
 refused() {
-	load "$text" "$@"
+	load "$content" "$@"
 	expect_status 2
 	expect_err_has '--after move'
 	expect_eq '' "$(spool consume "$t" 2>/dev/null)" "records after $*"
@@ -43,7 +43,7 @@ leaves() {
 	[ ! -e in/a ] || fail "in/a has stayed: $*"
 }
 
-text='{"value":"a","at":"2026-03-04 10:00:05"}\n'
+content='{"value":"a","at":"2026-03-04 10:00:05"}\n'
 for options in '--grep a' '--where .at' '--jq .at' '--exec cat' '--on-bad skip' '--dead-letter dead' \
 	'--skip-lines 1' --skip-existing --skip-doubtful '--timestamp 1h' '--timestamp-from .at' \
 	'--timestamp-format auto' '-K: -k other'; do
@@ -59,7 +59,7 @@ again
 expect_status 2
 spool topics alter "$t" -c retention.bytes=-1 >/dev/null
 stays
-text='id,name\n1,ana\n'
+content='id,name\n1,ana\n'
 refused --input csv
 stays --input csv --columns id
 

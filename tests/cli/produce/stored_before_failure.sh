@@ -29,7 +29,7 @@ cmp stored out || fail 'the report is not what is stored'
 # A record that does not fit ends the input: what is behind it was not looked at, and is not counted.
 for n in 1 2 3 4 5; do echo "{\"topic\":\"good\",\"value\":\"$n\"}"; done | sed '2s/"topic":"good",//' >in
 before=$(records good)
-run spool produce -J <in
+run sh -c 'cat in | spool produce -J'
 expect_status 5
 ! grep -q 'records are stored' err || fail 'a count of what nobody looked at'
 expect_eq $((before + 1)) "$(records good)"
