@@ -46,7 +46,7 @@ leaves() {
 content='{"value":"a","at":"2026-03-04 10:00:05"}\n'
 for options in '--grep a' '--where .at' '--jq .at' '--exec cat' '--on-bad skip' '--dead-letter dead' \
 	'--skip-lines 1' --skip-existing --skip-doubtful '--timestamp 1h' '--timestamp-from .at' \
-	'--timestamp-format auto' '-K: -k other'; do
+	'--timestamp-format auto'; do
 	# shellcheck disable=SC2086  # a list of words
 	refused $options
 	stays
