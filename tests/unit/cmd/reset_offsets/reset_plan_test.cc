@@ -73,6 +73,11 @@ class ResetPlanTest : public LogTest {
 
 TEST_F(ResetPlanTest, EachModeGivesExactOffsets) {
   const std::string max = "9223372036854775807";
+  const auto refused = [](const std::string& offset) {
+    return "group 'g', t-0: offset " + offset +
+           " is beyond the log end offset 10, so the reset would skip unread records; to skip the "
+           "records, use --to-latest";
+  };
   const struct {
     std::vector<std::string> words;
     std::string want;
@@ -83,8 +88,8 @@ TEST_F(ResetPlanTest, EachModeGivesExactOffsets) {
       {{"--to-offset", "0"}, "0 0 4! 0 10! 0"},
       {{"--to-offset", "4"}, "4 0! 4 4 10! 4"},
       {{"--to-offset", "10"}, "10 0! 10 10 10 10"},
-      {{"--to-offset", "11"}, "10! 0! 10! 10! 10! 10!"},
-      {{"--to-offset", max}, "10! 0! 10! 10! 10! 10!"},
+      {{"--to-offset", "11"}, refused("11")},
+      {{"--to-offset", max}, refused(max)},
       {{"--shift-by", "0"}, "5 0 6 skip 10! 10!"},
       {{"--shift-by", "1"}, "6 0! 7 skip 10! 10!"},
       {{"--shift-by", "+4"}, "9 0! 10 skip 10! 10!"},
@@ -136,9 +141,11 @@ TEST_F(ResetPlanTest, OffsetsOfFilesAndOtherGroups) {
   EXPECT_EQ(plan({"--from-file", "f"}, file), "7 4! 10") << "only what the file names";
   EXPECT_EQ(text(must(rows({"-g", "g", "--from-file", "f"}, file))), "7 4! 10");
   EXPECT_EQ(text(must(rows({"-g", "g", "-t", "t:0,3", "--from-file", "f"}, file))), "7");
-  must(offsets.commit("h", -1, {at(0, 9), at(3, 99)}));
-  EXPECT_EQ(plan({"--to-group", "h"}), "9 skip skip 10! skip skip");
-  EXPECT_EQ(text(must(rows({"-g", "g", "--to-group", "h"}))), "9 10!");
+  must(offsets.commit("h", -1, {at(0, 9), at(3, 10)}));
+  EXPECT_EQ(plan({"--to-group", "h"}), "9 skip skip 10 skip skip");
+  EXPECT_EQ(text(must(rows({"-g", "g", "--to-group", "h"}))), "9 10");
+  must(offsets.commit("h", -1, {at(3, 99)}));
+  EXPECT_EQ(rows({"-g", "g", "--to-group", "h"}).error().code, Errc::kOutOfRange);
   for (const std::string cut : {R"([{"topic":"t","partition":0,"offset":7},{"to)",
                                 R"({"topic":"t","partition":0,"offset":7}{"topic":"t")", "{"}) {
     const auto read = parse_offsets_text(cut, "f");
