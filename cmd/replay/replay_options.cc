@@ -152,7 +152,7 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
     return fail(Errc::kUsage, "-f forwards at full speed and cannot be used with --speed");
   if (out.read.follow && out.read.from_nth)
     return fail(Errc::kUsage, "replay -f cannot start at -n +N", {"use --from OFFSET"});
-  if (out.read.follow) out.speed.reset();
+  if (out.to_target() && !out.speed_given) out.speed.reset();
   if (const auto partitions = args.value("partitions"))
     out.partitions =
         *partitions == "keep" ? ReplayOptions::Partitions::kKeep : ReplayOptions::Partitions::kHash;
@@ -187,7 +187,6 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   if (args.has("dry-run")) {
     out.resume.reset();
     out.groups.clear();
-    if (!out.speed_given) out.speed.reset();
   }
   return out;
 }

@@ -88,6 +88,7 @@ enum class Access : std::uint8_t {
   kSequential,   ///< to a known end; other partitions may wait meanwhile
   kInterleaved,  ///< in turns with other partitions; next() never blocks
   kMerged,       ///< record by record beside other partitions; next() blocks
+  kBacklog,      ///< like kMerged, but next() blocks for about a second at most
   kScan,         ///< a short range, by itself; next() blocks
   kStored,       ///< through next_stored()
 };

@@ -27,22 +27,25 @@ std::size_t merge_open_max(std::size_t readers) {
 
 }  // namespace
 
-TimeMerge::TimeMerge(std::vector<PartitionReader*> readers, Matches matches, Ties ties)
-    : unopened_(std::move(readers)),
+TimeMerge::TimeMerge(const std::vector<PartitionReader*>& readers, Matches matches, Ties ties,
+                     Access access)
+    : unread_(readers.begin(), readers.end()),
+      access_(access),
       matches_(std::move(matches)),
       ties_(ties),
-      open_max_(merge_open_max(unopened_.size())),
-      open_bytes_max_(merge_bytes(unopened_.size())),
-      detached_bytes_(open_bytes_max_ / std::max<std::size_t>(unopened_.size(), 1)) {}
+      open_max_(merge_open_max(readers.size())),
+      open_bytes_max_(merge_bytes(readers.size())),
+      detached_bytes_(open_bytes_max_ / std::max<std::size_t>(readers.size(), 1)) {}
+
+void TimeMerge::forget(const PartitionReader* reader) {
+  const auto place = places_.extract(reader);
+  if (!place) return;
+  open_bytes_ -= place.mapped()->bytes;
+  open_.erase(place.mapped());
+}
 
 /// Records what the reader holds now, and detaches the others that exceed the limits.
 void TimeMerge::account(PartitionReader& reader) {
-  const auto forget = [this](const PartitionReader* known) {
-    const auto place = places_.extract(known);
-    if (!place) return;
-    open_bytes_ -= place.mapped()->bytes;
-    open_.erase(place.mapped());
-  };
   forget(&reader);
   const std::size_t bytes = reader.is_open() ? reader.fetcher->reclaimable_bytes() : 0;
   if (bytes == 0) return;
@@ -56,16 +59,32 @@ void TimeMerge::account(PartitionReader& reader) {
 
 Result<bool> TimeMerge::advance(PartitionReader& reader) {
   const bool new_batch = reader.between_batches();
+  last_read_ = &reader;
   TRY_ASSIGN(const bool got, reader.next());
-  if (!got) reader.close();
-  if (!got || new_batch) account(reader);
-  return got;
+  if (got) {
+    if (new_batch) account(reader);
+    return true;
+  }
+  forget(&reader);
+  if (access_ == Access::kBacklog && !reader.finished) {
+    awaited_ = &reader;
+    state_ = State::kCollecting;
+  } else {
+    reader.close();
+  }
+  return false;
+}
+
+Result<void> TimeMerge::open(PartitionReader& reader, Offset from) {
+  last_read_ = &reader;
+  return reader.open(from, access_, open_max_);
 }
 
 /// Moves the first reader to its next record, and down the heap: half the work of a pop and a push.
 Result<void> TimeMerge::advance_first() {
   PartitionReader& reader = *heads_.front().reader;
   TRY_ASSIGN(const bool got, advance(reader));
+  if (state_ == State::kReturned) state_ = State::kReady;
   const Head head = got ? head_of(reader) : heads_.back();
   if (!got) heads_.pop_back();
   std::size_t at = 0;
@@ -78,25 +97,69 @@ Result<void> TimeMerge::advance_first() {
   return {};
 }
 
-Result<PartitionReader*> TimeMerge::next() {
-  if (!heads_.empty()) TRY(advance_first());
-  for (PartitionReader* reader : unopened_)
-    reader->expect(Access::kMerged);
-  for (PartitionReader* reader : std::exchange(unopened_, {})) {
-    TRY(reader->open(reader->start, Access::kMerged, open_max_));
-    TRY_ASSIGN(const bool got, advance(*reader));
-    if (!got) continue;
-    heads_.push_back(head_of(*reader));
-    std::ranges::push_heap(heads_, std::greater<>());
+/// Lets the partitions of a cluster share their first requests.
+Result<void> TimeMerge::announce() {
+  state_ = State::kCollecting;
+  for (PartitionReader* reader : unread_) {
+    if (access_ != Access::kBacklog) {
+      reader->expect(access_);
+    } else if (reader->fetcher->on_cluster()) {
+      // It may be closed before its first record, which only ends the fetches of an open reader.
+      TRY(open(*reader, start_of(*reader)));
+    }
   }
-  while (!heads_.empty()) {
+  return {};
+}
+
+/// Reads a record of each reader that lacks one, unless it has to wait for one of them.
+Result<void> TimeMerge::collect_heads() {
+  while (awaited_ != nullptr || !unread_.empty()) {
+    PartitionReader* reader = std::exchange(awaited_, nullptr);
+    if (reader == nullptr) {
+      reader = unread_.front();
+      unread_.pop_front();
+      if (access_ != Access::kBacklog || !reader->is_open()) TRY(open(*reader, start_of(*reader)));
+    }
+    TRY_ASSIGN(const bool got, advance(*reader));
+    if (got) heads_.push_back(head_of(*reader));
+    if (awaited_ != nullptr) return {};
+  }
+  std::ranges::make_heap(heads_, std::greater<>());
+  state_ = State::kReady;
+  return {};
+}
+
+Result<PartitionReader*> TimeMerge::next() {
+  if (state_ == State::kReturned) {
+    TRY(advance_first());
+  } else {
+    if (state_ == State::kNew) TRY(announce());
+    if (state_ == State::kCollecting) TRY(collect_heads());
+  }
+  while (awaited_ == nullptr && !heads_.empty()) {
     const Head& head = heads_.front();
-    if (head.reader->is_open()) return head.reader;
+    state_ = head.reader->is_open() ? State::kReturned : State::kReady;
+    if (state_ == State::kReturned) return head.reader;
     // It queues again, because the record may have been deleted while the reader was closed.
-    TRY(head.reader->open(head.record.offset, Access::kMerged, open_max_));
+    TRY(open(*head.reader, head.record.offset));
     TRY(advance_first());
   }
   return nullptr;
+}
+
+void TimeMerge::remove(PartitionReader& reader) {
+  forget(&reader);
+  std::erase(unread_, &reader);
+  if (awaited_ == &reader) awaited_ = nullptr;
+  reader.close();
+  const auto head = std::ranges::find(heads_, &reader, &Head::reader);
+  if (head == heads_.end()) return;
+  if (head == heads_.begin() && state_ == State::kReturned) {
+    state_ = State::kReady;
+  } else {
+    reader.rewind(head->record.offset);
+  }
+  heads_.erase(head);
 }
 
 }  // namespace spool

@@ -1,6 +1,7 @@
 #pragma once
 /// Several partitions in timestamp order, each of them in offset order.
 
+#include <deque>
 #include <functional>
 #include <list>
 #include <unordered_map>
@@ -18,10 +19,19 @@ class TimeMerge {
   using Matches = std::function<bool(const PartitionReader&)>;
   /// Which of two records with the same timestamp comes first.
   enum class Ties : std::uint8_t { kLowerPartition, kFartherFromEnd };
-  TimeMerge(std::vector<PartitionReader*> readers, Matches matches, Ties ties);
+  /// With Access::kBacklog, the readers are closed, and begin at their position() instead.
+  TimeMerge(const std::vector<PartitionReader*>& readers, Matches matches, Ties ties,
+            Access access = Access::kMerged);
 
-  /// The reader that stands at the next record; null at the end.
+  /// The reader that stands at the next record; null at the end, or if one is awaited().
   [[nodiscard]] Result<PartitionReader*> next();
+  /// With Access::kBacklog, the reader whose record has not arrived, or null.
+  [[nodiscard]] PartitionReader* awaited() const { return awaited_; }
+  /// The reader that has caused the error of next().
+  [[nodiscard]] const PartitionReader& failed() const { return *last_read_; }
+  /// Closes a reader, with its position() at the first record that next() has not returned. The
+  /// merge can only go on without it if a reader was awaited().
+  void remove(PartitionReader& reader);
   /// Whether that record is a match.
   [[nodiscard]] bool at_match() const {
     return !matches_ || heads_.front().record.timestamp != kAtOnce;
@@ -53,17 +63,34 @@ class TimeMerge {
     if (matches_ && !matches_(reader)) head.record.timestamp = kAtOnce;
     return head;
   }
+  [[nodiscard]] Offset start_of(const PartitionReader& reader) const {
+    return access_ == Access::kBacklog ? reader.position() : reader.start;
+  }
+  [[nodiscard]] Result<void> open(PartitionReader& reader, Offset from);
+  [[nodiscard]] Result<void> announce();
+  [[nodiscard]] Result<void> collect_heads();
   [[nodiscard]] Result<bool> advance(PartitionReader& reader);
   [[nodiscard]] Result<void> advance_first();
+  void forget(const PartitionReader* reader);
   void account(PartitionReader& reader);
 
-  std::vector<PartitionReader*> unopened_;
+  enum class State : std::uint8_t {
+    kNew,
+    kCollecting,  ///< a reader may lack its head, and `heads_` is no heap
+    kReady,
+    kReturned,  ///< next() has returned the first head
+  };
+  State state_ = State::kNew;
+  std::deque<PartitionReader*> unread_;  ///< have not been asked for a record yet
+  PartitionReader* awaited_ = nullptr;
+  const PartitionReader* last_read_ = nullptr;
+  const Access access_;
   const Matches matches_;
   const Ties ties_;
   const std::size_t open_max_;
   const std::size_t open_bytes_max_;
   const std::size_t detached_bytes_;  ///< for each reader
-  std::vector<Head> heads_;           ///< a heap; the first is the one that next() has returned
+  std::vector<Head> heads_;           ///< a heap
   std::list<Open> open_;              ///< in the order in which they have read their batches
   std::unordered_map<const PartitionReader*, std::list<Open>::iterator> places_;
   std::size_t open_bytes_ = 0;

@@ -95,8 +95,37 @@ class Transforms(search.Search):
         runs = partial(wall_ms, self.spool), partial(wall_ms, os.environ["BENCH_BASELINE"])
         yield self.row(name, "ms", *self.turns(self.runs, *runs), "ratio", 1.1)
 
+    def rekey(self, name):
+        """A stage that gives records new keys, and so merges its backlog by timestamp."""
+        log = self.path("scratch")
+
+        def stage(program, *options):
+            self.seconds([program, "-d", log, "-q", "topics", "delete", "out", "--if-exists", "--yes"])
+            group = Path(self.fresh("job")).name
+            return [program, "-d", log, "-q", "consume", "t", "-g", group, "--to", "out", *options]
+
+        def load(partitions):
+            shutil.rmtree(log, ignore_errors=True)
+            lines = Path(self.orders()).read_text(encoding="ascii").splitlines(keepends=True)
+            text = "".join(f"{n * 7 % partitions} {1767225600000 + n} {line}" for n, line in enumerate(lines))
+            Path(self.path("timed")).write_text(text, encoding="ascii")
+            self.seconds([self.spool, "-d", log, "-q", "produce", "t", self.path("timed"), "-F", r"%p %T %v\n",
+                          "--partitions", str(partitions), "--config-topic", "retention.ms=-1"])
+
+        key_from = "--key-from", ".user.name"
+        if "BENCH_BASELINE" in os.environ:
+            load(12)
+            for kind, options in ("key-from", key_from), ("jq", ("-J", "--jq", "{key: .user.name, value: .}")):
+                runs = (lambda p=p, options=options: self.cpu_ms(stage(p, *options))
+                        for p in (self.spool, os.environ["BENCH_BASELINE"]))
+                yield self.row(f"{name}-{kind}", "ms", *self.turns(self.runs, *runs), "ratio", 1.25)
+        load(1000)
+        argv = stage(self.spool, *key_from)
+        self.seconds([self.spool, "-d", log, "-q", "topics", "create", "out", "-p", "12"])
+        yield from self.memory(f"{name}-1000-partitions", argv, 128)
+
     CASES = (("jq-filter", jq), ("jq-object", jq), ("jq-assign", jq), ("jq-text", jq), ("baseline", baseline),
-             ("jobs", jobs))
+             ("jobs", jobs), ("rekey", rekey))
 
 
 if __name__ == "__main__":

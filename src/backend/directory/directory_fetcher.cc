@@ -120,7 +120,7 @@ Result<void> DirectoryFetcher::seek(Offset from, Access access, std::size_t peer
     stored_ = std::make_unique<Cursor>(env_, place_, from, chunk_bytes_, ahead);
     return {};
   }
-  if (options_.follow && access != Access::kMerged) {
+  if (options_.follow && access != Access::kMerged && access != Access::kBacklog) {
     reads_.followed_[token_] = this;
     watch();  // before the first read, so that no append is missed
     if (!last_batch_ && from > std::max(log_start, local_start) && is_cluster_node(env_))

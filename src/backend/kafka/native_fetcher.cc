@@ -59,7 +59,8 @@ class NativeFetcher final : public KafkaFetcher {
 
  private:
   [[nodiscard]] static bool yields(Access access) {
-    return access == Access::kSequential || access == Access::kInterleaved;
+    return access == Access::kSequential || access == Access::kInterleaved ||
+           access == Access::kBacklog;
   }
   MaybeBatch next_batch(Offset end) override;
   bool await_response(std::int64_t ms) override;
@@ -197,8 +198,9 @@ Result<void> NativeFetcher::start_fetching() {
   limit_waiting();
   TRY_ASSIGN(const remote::RawTopic topic, reads_.backend.native_topic(at.topic));
   if (topic_id_ && topic.id() != topic_id_) return fail(topic_deleted(at.topic));
+  const bool is_merged = access_ == Access::kMerged || access_ == Access::kBacklog;
   const Reading reading = access_ == Access::kInterleaved ? Reading::kInTurns
-                          : access_ == Access::kMerged    ? Reading::kBeside
+                          : is_merged                     ? Reading::kBeside
                                                           : Reading::kInOrder;
   batches_.emplace(topic, at.partition, fetched_,
                    reading == Reading::kInTurns ? until_ : std::min(until_, last_stable),

@@ -38,6 +38,8 @@ constexpr std::int64_t kUnexplainedMs = 15'000;
 constexpr int kFollowWaitMs = 500;
 constexpr int kBoundedWaitMs = 20;
 constexpr int kScanWaitMs = 1;
+/// Access::kBacklog waits for records this long.
+constexpr std::int64_t kYieldMs = 1000;
 
 class RdkafkaFetcher;
 
@@ -116,7 +118,7 @@ class RdkafkaFetcher final : public KafkaFetcher {
   [[nodiscard]] Result<bool> await_batch(Offset end);
   [[nodiscard]] Result<void> note_last_record();
   [[nodiscard]] bool blocks() const {
-    return access_ == Access::kMerged || access_ == Access::kScan;
+    return access_ == Access::kMerged || access_ == Access::kBacklog || access_ == Access::kScan;
   }
   [[nodiscard]] Result<void> fetch(Offset end);
   [[nodiscard]] Result<void> start_fetching();
@@ -396,6 +398,8 @@ Result<void> RdkafkaFetcher::fetch(Offset end) {
     if (probe_due()) TRY(probe());
     if (!starved_since_ms_ && fetched_ < last_stable) starved_since_ms_ = steady_ms();
     if (!blocks() || fetched_ >= end || in_empty_tail(end)) return {};
+    if (access_ == Access::kBacklog && (pending_signal() != 0 || steady_ms() - since >= kYieldMs))
+      return {};
     if (pending_signal() != 0 || (timeout && steady_ms() - since > *timeout))
       return fail(interrupted());
     for (int wait_ms = kFetchTickMs; queue_.empty() && fetched_ < end; wait_ms = 0) {
@@ -435,7 +439,7 @@ Result<bool> RdkafkaFetcher::await_batch(Offset end) {
     TRY(fetch(end));
     if (!queue_.empty()) break;
     position_ = std::max(position_, fetched_);
-    if (!blocks() || in_empty_tail(end)) return false;
+    if (!blocks() || in_empty_tail(end) || (access_ == Access::kBacklog && !error_)) return false;
   }
   return true;
 }

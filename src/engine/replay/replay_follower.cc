@@ -15,7 +15,39 @@ constexpr std::int64_t kBacklogEveryMs = 1000;
 
 }  // namespace
 
+void ReplayFollower::merge_backlog() {
+  std::vector<PartitionReader*> readers;
+  for (ReplaySource& s : sources_)
+    readers.push_back(&s);
+  if (BacklogMerge::is_needed(readers)) merge_.emplace(*sources_.from().consumer, readers);
+}
+
+bool ReplayFollower::has_news() const {
+  return merge_ ? !merge_->stalled() : std::ranges::any_of(sources_, &ReplaySource::has_news);
+}
+
+Result<PartitionReader*> ReplayFollower::next_merged() {
+  auto reader = merge_->next();
+  const bool has_record = reader && *reader != nullptr;
+  if (!std::exchange(round_has_input_, has_record) && has_record)
+    checkpoints_.on_input(static_cast<ReplaySource&>(**reader));
+  if (!reader && reader.error().code == Errc::kDeleted) {
+    TRY(sources_.drop_deleted(merge_->failed_topic()));
+    return nullptr;
+  }
+  if (!merge_->done()) return reader;
+  for (ReplaySource& s : sources_) {
+    merge_->release(s);
+    sources_.advance_to(s, s.position());
+    if (!sources_.is_past_end_time()) s.end = kNoLimit;
+    TRY(s.open(s.position(), Access::kInterleaved, sources_.size()));
+  }
+  merge_.reset();
+  return nullptr;
+}
+
 Result<PartitionReader*> ReplayFollower::next_in_turn() {
+  if (merge_) return next_merged();
   for (; turn_ != sources_.end(); ++turn_, turn_end_ = -1) {
     ReplaySource& s = *turn_;
     if (!s.has_news()) continue;

@@ -9,7 +9,9 @@
 
 #include <functional>
 #include <list>
+#include <optional>
 
+#include "backend/backlog_merge.h"
 #include "base/clock.h"
 #include "engine/replay/replay_checkpoints.h"
 
@@ -35,6 +37,10 @@ class ReplayFollower {
   /// Returns whether it is time for the next call of `move_groups`.
   [[nodiscard]] bool groups_due() const { return move_groups && steady_ms() >= next_groups_ms_; }
 
+  /// Makes next_in_turn() begin with the present backlog of all sources, in timestamp order.
+  void merge_backlog();
+  /// Returns whether next_in_turn() may find a record without a wait().
+  [[nodiscard]] bool has_news() const;
   /// Reads the next record and returns its source, or null at the end of a round. The call after a
   /// null begins the next round.
   ///
@@ -50,6 +56,7 @@ class ReplayFollower {
   [[nodiscard]] Result<bool> wait(bool caught_up, WaitSet set = {});
 
  private:
+  [[nodiscard]] Result<PartitionReader*> next_merged();
   [[nodiscard]] Result<void> commit(bool caught_up);
 
   ReplaySources& sources_;
@@ -57,6 +64,8 @@ class ReplayFollower {
   Restarts& restarts_;
   const ReplayOptions& options_;
   const std::optional<std::int64_t> timeout_ms_;
+  std::optional<BacklogMerge> merge_;  ///< It is set until the backlog is read.
+  bool round_has_input_ = false;       ///< The merge has returned a record in this round.
   /// This is the source whose turn it is.
   std::list<ReplaySource>::iterator turn_ = sources_.begin();
   /// The turn ends once PartitionReader::bytes() reaches this and a batch is complete. It is -1

@@ -170,9 +170,10 @@ Result<bool> ReplayLoop::run(bool merged) {
   return true;
 }
 
-Result<bool> ReplayLoop::follow(ReplayFollower& follower) {
+Result<bool> ReplayLoop::follow(ReplayFollower& follower, bool merged) {
   for (ReplaySource& s : sources_)
     TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
+  if (merged) follower.merge_backlog();
   while (!count_reached()) {
     if (must_stop()) return false;
     const auto reader = follower.next_in_turn();
@@ -186,7 +187,7 @@ Result<bool> ReplayLoop::follow(ReplayFollower& follower) {
     has_polled_ = true;
     if (auto goes_on = follower.end_round(caught_up); goes_on != true) return goes_on;
     TRY(sources_.check_end_time());
-    if (std::ranges::any_of(sources_, &ReplaySource::has_news)) continue;
+    if (follower.has_news()) continue;
     const bool awaits_topics = sources_.size() == 0 && !sources_.is_past_end_time();
     if (!awaits_topics && std::ranges::all_of(sources_, &ReplaySource::finished)) break;
     if (auto goes_on = follower.wait(caught_up); goes_on != true) return goes_on;

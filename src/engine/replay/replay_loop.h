@@ -42,8 +42,9 @@ class ReplayLoop {
   /// Replays each source to the end of its range. If `merged`, records come in the order of their
   /// timestamps; otherwise one partition follows the other. Fails if a topic was deleted meanwhile.
   [[nodiscard]] Result<bool> run(bool merged);
-  /// Replays with --follow. The follower chooses which partition is read next.
-  [[nodiscard]] Result<bool> follow(ReplayFollower& follower);
+  /// Replays with --follow. The follower chooses which partition is read next. If `merged`, the
+  /// backlog comes in the order of its timestamps.
+  [[nodiscard]] Result<bool> follow(ReplayFollower& follower, bool merged);
 
  private:
   enum class Flow : std::uint8_t { kOn, kStop };
