@@ -1,7 +1,6 @@
 #include "reader/read_end.h"
 
 #include <algorithm>
-#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -47,8 +46,9 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
                  ? fmt::format("{} has offsets {} to {}", first.name(), first.log_start.value(),
                                first.high_watermark.value() - 1)
                  : fmt::format("{} offsets lie outside it", human_count(offsets))),
-        {"to see their times, run: " +
-         spool_command(fmt::format("topics describe {} --histogram", shell_word(first.at.topic)))});
+        {"to see the newest times, run: " +
+         spool_command(
+             fmt::format(R"(consume {} -n 3 -F '%d{{iso}}\n')", shell_word(first.at.topic)))});
   }
 }
 
@@ -58,15 +58,6 @@ void explain_filtered_tail(std::int64_t tail, const EngineContext& engine) {
   console().routine(fmt::format("-n counts before the filters, which left {} of the last {}",
                                 human_count(t.read - t.filtered), human_count(t.read)),
                     {fmt::format("for the last matches, use --last {} instead of -n", tail)});
-}
-
-void suggest_time_order(const ConsumeOptions& options) {
-  const auto is_time = [](const auto& bound) { return bound && bound->kind == Bound::Kind::kTime; };
-  if ((is_time(options.from) || is_time(options.until) || options.before) &&
-      !options.scans_first() && !options.group.name && !options.group.offsets_file &&
-      !options.group.exec && ::isatty(STDOUT_FILENO) == 1)
-    console().routine("records are in order only within each partition",
-                      {"to merge the partitions by timestamp, add --by-time"});
 }
 
 std::string way_past_damage(const ConsumeOptions& options, const EngineContext& engine) {

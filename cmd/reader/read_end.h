@@ -16,8 +16,6 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
                    const RecordFilter& filter, const std::vector<const Fetcher*>& logs);
 /// After the records of -n: says so if filters have left out some of them.
 void explain_filtered_tail(std::int64_t tail, const EngineContext& engine);
-/// On a terminal, for a command that reads several partitions: suggests --by-time for a time range.
-void suggest_time_order(const ConsumeOptions& options);
 
 /// For an output whose finish() was false.
 [[nodiscard]] inline int report_unwritten(Output& output) {

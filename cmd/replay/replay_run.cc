@@ -514,7 +514,7 @@ int ReplayCommand::run() {
   if (result != status::kOk) return result;
   if (options_.read.tail && !options_.read.follow)
     explain_filtered_tail(*options_.read.tail, from_.engine);
-  if (const std::int64_t n = from_.engine.counters->totals().written; n > 0 || options_.to_target())
+  if (const std::int64_t n = from_.engine.counters->totals().written; options_.to_target())
     console().routine(fmt::format("{} {} record{}",
                                   from_.engine.dry_run ? "would replay" : "replayed",
                                   human_count(n), n == 1 ? "" : "s"));

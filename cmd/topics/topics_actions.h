@@ -40,7 +40,6 @@ struct TopicsCall {
 [[nodiscard]] Result<int> topics_create(TopicsCall& call);
 [[nodiscard]] Result<int> topics_describe(TopicsCall& call);
 [[nodiscard]] Result<int> topics_describe_cluster(TopicsCall& call);
-[[nodiscard]] Result<int> topics_histogram(TopicsCall& call);
 [[nodiscard]] Result<int> topics_alter(TopicsCall& call);
 [[nodiscard]] Result<int> topics_reassign(TopicsCall& call);
 [[nodiscard]] Result<int> topics_delete(TopicsCall& call);

@@ -283,8 +283,7 @@ Result<void> RetentionChange::plan_in_cluster(PartitionId partition, const Log& 
 }
 
 void RetentionChange::explain_when(const TopicChange& change) {
-  const bool expires =
-      effects_.shortens_age || ((expires_ || effects_.shortens_size) && !effects_.applies_size);
+  const bool expires = expires_ && (effects_.shortens_age || !effects_.applies_size);
   if (!expires && !compacts_ && !effects_.starts_compacting) return;
   std::string undo;
   for (const TopicConfigDef& def : topic_config_defs())

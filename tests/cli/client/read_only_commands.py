@@ -40,7 +40,6 @@ replay t
 replay t --to-dir copy
 topics list --long
 topics describe t
-topics describe t --histogram
 topics describe --cluster
 topics offsets t
 topics create new --dry-run

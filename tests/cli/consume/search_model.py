@@ -337,8 +337,7 @@ def test_other_options(root):
         assert sum(hint in line for line in err) == 1, (options, err)
     shown = on_terminal(root, "reset-offsets", "-q", "-g", "g", "-t", "t", "--to-offset", "1700000000")[1]
     assert "--to @1700000000" in shown, shown
-    for more, suggests in ([], True), (["-p", "0"], False), (["--by-time"], False):
-        equal("--by-time" in on_terminal(root, "consume", "t", "--from", f"@{EPOCH}", *more)[1], suggests)
+    assert "spool:" not in on_terminal(root, "consume", "t", "--from", f"@{EPOCH}")[1]
 
 
 if __name__ == "__main__":

@@ -20,7 +20,6 @@ OPTIONS = {
        for job in ("produce t rows", "consume t", "replay t", "topics backup nightly")},
     "topics list": "--timeout",
     "topics offsets t": "--at",
-    "topics describe t --histogram": "--from --until",
     "topics trim t --dry-run": "--offset",
     "topics reassign --execute -b {broker}": "--throttle --timeout",
     "groups describe g": "--timeout --max-lag-time",

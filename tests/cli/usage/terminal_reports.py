@@ -62,14 +62,14 @@ def test_copies_end_with_a_count(root):
         piped(*at, "produce", "t", stdin="a\nb\nc\n")
         replay = [*at, "replay", "t", "--speed", "max"]
         stage = [*at, "consume", "t", "--to", "out", "-g"]
-        for command, count in ((replay, "replayed 3 records"),
-                               ([*replay, "--to-topic", "u", "--grep", "b"], "replayed 1 record"),
+        for command, count in (([*replay, "--to-topic", "u", "--grep", "b"], "replayed 1 record"),
                                ([*at, "replay", "t", "--verbatim", "--to-dir", f"{root}/copy{at[0]}"],
                                 "replayed 3 records"),
                                ([*stage, "copy"], "stored 3 records in topic 'out'"),
                                ([*stage, "twice", "--pipe", "sed p"], "stored 6 records in topic 'out'")):
             shown = screen(root, *command)
             assert shown.endswith(f"spool: {count}\n"), shown
+        equal(screen(root, *replay), "a\nb\nc\n")
         equal(screen(root, *stage, "quiet", "-q"), "")
         equal(piped(*stage, "piped").stderr + piped(*replay).stderr, "")
 
