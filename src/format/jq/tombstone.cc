@@ -412,7 +412,8 @@ class TombstoneFollower {
   std::set<const Node*> chosen_;  ///< the bindings whose value has Partial::is_chosen
 };
 
-std::vector<TombstoneResult> tombstone_results(const Partials& results) {
+std::vector<TombstoneResult> tombstone_results(const Partials& results,
+                                               std::optional<std::string_view> input_key) {
   std::vector<TombstoneResult> out;
   for (const Partial& result : results) {
     TombstoneResult& one = out.emplace_back();
@@ -432,9 +433,11 @@ std::vector<TombstoneResult> tombstone_results(const Partials& results) {
     one.has_value =
         knows_value && result.is_chosen && result.conditions == 0 && !one.has_unknown_topic;
     if (one.has_value) continue;
-    std::erase_if(one.fields, [](const Member& field) {
+    std::erase_if(one.fields, [&](const Member& field) {
       const std::string_view name = field.name.text();
-      return name != "topic" && name != "partition" && name != "key" && name != "headers";
+      // An unchanged key is left out, so that equal tombstones look alike.
+      if (name == "key") return field.value.is(Kind::kString) && field.value.text() == input_key;
+      return name != "topic" && name != "partition" && name != "headers";
     });
   }
   return out;
@@ -443,10 +446,15 @@ std::vector<TombstoneResult> tombstone_results(const Partials& results) {
 }  // namespace
 
 std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) {
-  auto out = tombstone_results(TombstoneFollower(run).follow(*program.root, {}, nullptr));
+  const auto follow = [&](bool falls_back_to_key) {
+    return tombstone_results(
+        TombstoneFollower(run, falls_back_to_key).follow(*program.root, {}, nullptr),
+        run.input->record->key);
+  };
+  auto out = follow(false);
   // The fallback must not decide a condition or a topic, unless the key needs it anyway.
   if (std::ranges::none_of(out, &TombstoneResult::has_unknown_key)) return out;
-  return tombstone_results(TombstoneFollower(run, true).follow(*program.root, {}, nullptr));
+  return follow(true);
 }
 
 bool may_be_true(Run& run, const Program& program) {

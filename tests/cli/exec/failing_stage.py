@@ -55,7 +55,7 @@ def earlier_stage_fails():
     assert not Path("published").exists()
     stops("spool consume in -g stream --to out --stream --exec '(cat; exit 3) | cat'", status=1)
     run("spool consume in -g letters --to out --dead-letter dead --exec '(grep -v 2 || exit 22) | cat'")
-    equal(values("dead", "-F '%v %h{spool.dlq.exit-status}\\n'"), ["2 22"])
+    equal(values("dead", """--jq '[., $headers["spool.dlq.exit-status"]]'"""), ['[2,"22"]'])
 
 
 def last_stage_finds_nothing():
@@ -85,7 +85,7 @@ def signal_reaches_an_earlier_stage():
     Path("stage.sh").write_text("trap 'echo TERM >>seen; exit 1' TERM; echo up >seen; while :; do sleep 0.05; done")
     with running("spool consume in -g g --to out --grace 10ms --exec 'sh stage.sh | cat'"):
         eventually("the stage runs", lambda: lines("seen"))
-    equal((lines("seen"), warnings(Path("err").read_text()), values("in", "-g g")), (["up", "TERM"], [], ["1"]))
+    equal((lines("seen"), warnings(Path("err").read_text()), values("in", "-g g --peek")), (["up", "TERM"], [], ["1"]))
 
 
 def ten_failures_below_the_limit():

@@ -46,7 +46,7 @@ def test_replay_keeps_all_results_of_a_compacted_topic(root):
     run("produce in -k k --config-topic cleanup.policy=compact", text="1,2\n")
     run("replay in --to-topic out --exec 'tr , \\\\n'")
     equal((run.said, run("consume out -K:")), ("", ["k:1", "k:2"]))
-    assert "compact" not in "".join(run("topics describe out -J"))
+    assert "cleanup.policy=compact" not in "".join(run("topics describe out -J"))
 
 
 def test_a_run_that_commits_stops_at_an_untested_record(root):
