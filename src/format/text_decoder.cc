@@ -2,38 +2,35 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <cerrno>
 #include <iconv.h>
-#include <strings.h>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "base/check.h"
 #include "format/escapes.h"
 #include "format/readers/record_reader.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {
 
 using std::string_view_literals::operator""sv;
 
-constexpr auto kUtf32Marks = std::to_array({"\xff\xfe\0\0"sv, "\0\0\xfe\xff"sv});
+struct ByteOrderMark {
+  std::string_view bytes;
+  std::string_view encoding;
+};
+/// A mark comes before any shorter one that it begins with.
+constexpr auto kByteOrderMarks = std::to_array<ByteOrderMark>({{"\xff\xfe\0\0"sv, "UTF-32LE"},
+                                                               {"\0\0\xfe\xff"sv, "UTF-32BE"},
+                                                               {"\xff\xfe", "UTF-16LE"},
+                                                               {"\xfe\xff", "UTF-16BE"},
+                                                               {kUtf8Bom, "UTF-8"}});
 
-/// The bytes at the end of `text` that begin a character of UTF-8, and do not complete it.
-std::size_t unfinished_utf8_bytes(std::string_view text) {
-  for (std::size_t n = 1; n <= std::min<std::size_t>(text.size(), 3); ++n) {
-    const int length = std::countl_one(static_cast<unsigned char>(text[text.size() - n]));
-    if (length != 1) return std::cmp_greater(length, n) ? n : 0;
-  }
-  return 0;
-}
-
-bool names_utf8(const std::string& encoding) {
-  return ::strcasecmp(encoding.c_str(), "UTF-8") == 0 ||
-         ::strcasecmp(encoding.c_str(), "UTF8") == 0;
+/// Returns whether `mark` chooses the encoding. Without --encoding, UTF-8 is not converted.
+bool obeys_mark(const TextDecoder::Options& options, const ByteOrderMark& mark) {
+  return !options.encoding.empty() ||
+         (options.marks != TextDecoder::Marks::kIgnored && mark.bytes != kUtf8Bom);
 }
 
 }  // namespace
@@ -82,10 +79,8 @@ class TextDecoder::Iconv {
   }
 
   /// Removes what it converts from `in`, and leaves an incomplete character there unless `eof`.
-  /// Returns false if there was a bad code unit. A byte is then copied, and a wider one becomes
-  /// NUL.
-  bool convert(std::string_view& in, Buffer& out, bool eof) {
-    bool converted = true;
+  /// Calls `on_invalid` after it has appended the byte that stands for a bad code unit.
+  void convert(std::string_view& in, Buffer& out, bool eof, const auto& on_invalid) {
     std::size_t line = 0;  // the bytes up to the end of a line with a bad character, if known
     while (!in.empty()) {
       if (in_bad_line_ && line == 0) line = std::min(in.find('\n'), in.size() - 1) + 1;
@@ -97,17 +92,16 @@ class TextDecoder::Iconv {
       if (problem == EILSEQ || (problem == EINVAL && !waits)) {
         out.append(as_bytes(is_wide() ? "\0"sv : part.substr(0, 1)));
         part.remove_prefix(std::min(unit_, part.size()));
-        converted = false;
+        on_invalid();
         in_bad_line_ = !is_wide();
       }
       in.remove_prefix(before - part.size());
       line -= std::min(line, before - part.size());
-      if (waits) return converted;
+      if (waits) return;
       // The line may lack the sequence that shifts back to ASCII.
       if (ends_bad_line && part.empty()) reset(out);
     }
     if (eof) reset(out);  // a letter may wait for an accent
-    return converted;
   }
 
  private:
@@ -153,26 +147,19 @@ Result<void> TextDecoder::check_encoding(const std::string& name) {
 }
 
 bool TextDecoder::converts(const Options& options, std::string_view start) {
-  if (!options.encoding.empty()) return true;
-  if (options.utf16 != Utf16::kByMarkOrZeros)
-    return options.utf16 == Utf16::kByMark && JsonTranscoder::has_mark(start);
-  Buffer text;
-  text.append(as_bytes(start));
-  JsonTranscoder().convert(text, 0, false);
-  return text.text() != start;
+  return !options.encoding.empty() ||
+         std::ranges::any_of(kByteOrderMarks, [&](const ByteOrderMark& mark) {
+           return obeys_mark(options, mark) && start.starts_with(mark.bytes);
+         });
 }
 
 TextDecoder::TextDecoder(Options options) {
-  state_.encoding = std::move(options.encoding);
-  state_.stage = !state_.encoding.empty()         ? Stage::kAwaitingMark
-                 : options.utf16 == Utf16::kNever ? Stage::kUnchanged
-                                                  : Stage::kUtf16;
-  state_.utf16 = JsonTranscoder(!state_.encoding.empty() || options.utf16 == Utf16::kByMark);
+  if (!options.encoding.empty() || options.marks != Marks::kIgnored)
+    state_.stage = Stage::kAwaitingMark;
+  state_.options = std::move(options);
 }
 
-TextDecoder::TextDecoder(State state) : state_(std::move(state)) {
-  if (state_.stage == Stage::kIconv) open_iconv();
-}
+TextDecoder::TextDecoder(State state) : state_(std::move(state)) {}
 
 TextDecoder::~TextDecoder() = default;
 TextDecoder::TextDecoder(TextDecoder&&) noexcept = default;
@@ -180,99 +167,78 @@ TextDecoder& TextDecoder::operator=(TextDecoder&&) noexcept = default;
 
 /// Stays in Stage::kAwaitingMark while `state_.held` is the beginning of a byte order mark.
 void TextDecoder::choose_stage(bool eof) {
-  const auto may_become = [&](std::string_view mark) {
-    return !eof && state_.held.size() < mark.size() && mark.starts_with(state_.held);
-  };
-  if (std::ranges::any_of(kUtf32Marks, may_become) || may_become(kUtf8Bom) ||
-      may_become("\xfe\xff"))
-    return;
-  if (std::ranges::count(kUtf32Marks, std::string_view(state_.held).substr(0, 4)) > 0) {
-    state_.encoding = state_.held.starts_with('\0') ? "UTF-32BE" : "UTF-32LE";
-    state_.held.erase(0, 4);
-  } else if (JsonTranscoder::has_mark(state_.held)) {
-    state_.stage = Stage::kUtf16;
-    return;
-  } else if (state_.held.starts_with(kUtf8Bom) || names_utf8(state_.encoding)) {
-    if (state_.held.starts_with(kUtf8Bom)) state_.held.erase(0, kUtf8Bom.size());
-    state_.stage = Stage::kUnchanged;
-    return;
+  Options& options = state_.options;
+  for (const ByteOrderMark& mark : kByteOrderMarks) {
+    if (!obeys_mark(options, mark)) continue;
+    if (state_.held.starts_with(mark.bytes)) {
+      if (!options.encoding.empty() || options.marks == Marks::kDropped)
+        state_.held.erase(0, mark.bytes.size());
+      options.encoding = mark.encoding;
+      break;
+    }
+    if (!eof && mark.bytes.starts_with(state_.held)) return;
   }
-  open_iconv();
-}
-
-void TextDecoder::open_iconv() {
-  iconv_ = std::make_unique<Iconv>(state_.encoding, "UTF-8");
-  CHECK(iconv_->is_open());
-  iconv_->measure_unit();
-  state_.stage = Stage::kIconv;
+  state_.stage = options.encoding.empty() ? Stage::kUnchanged : Stage::kConverting;
 }
 
 std::optional<TextDecoder::State> TextDecoder::state() const {
   using Context = Iconv::Context;
-  const Context context = iconv_ ? iconv_->context(state_.encoding) : Context::kNone;
+  const Context context = iconv_ ? iconv_->context(state_.options.encoding) : Context::kNone;
   if (context == Context::kText || (context == Context::kLine && !state_.at_line_start))
     return std::nullopt;
   return state_;
 }
 
-void TextDecoder::convert(Buffer& buffer, std::size_t start, bool eof) {
-  if (state_.stage == Stage::kAwaitingMark) {
-    state_.held += buffer.text().substr(start);
-    buffer.resize(start);
-    choose_stage(eof);
-    if (state_.stage != Stage::kAwaitingMark)
-      buffer.append(as_bytes(std::exchange(state_.held, {})));
-  }
-  if (state_.stage == Stage::kUtf16) state_.utf16.convert(buffer, start, eof);
-  if (state_.utf16.replaced() && buffer.text().find('\0', start) != std::string_view::npos)
-    state_.has_bad_character = true;
-  if (state_.stage != Stage::kIconv) return;
+Result<void> TextDecoder::convert(Buffer& buffer, std::size_t start, bool eof) {
+  if (state_.stage == Stage::kUnchanged) return {};
   if (buffer.size() > start) state_.at_line_start = buffer.text().ends_with('\n');
-  look_for_utf8(buffer.text().substr(start), eof);
   state_.held += buffer.text().substr(start);
   buffer.resize(start);
-  convert_held(buffer, eof);
-}
-
-void TextDecoder::convert_held(Buffer& out, bool eof) {
+  if (state_.stage == Stage::kAwaitingMark) choose_stage(eof);
+  if (state_.stage == Stage::kUnchanged) buffer.append(as_bytes(std::exchange(state_.held, {})));
+  if (state_.stage != Stage::kConverting) return {};
+  if (!iconv_) {
+    auto opened = std::make_unique<Iconv>(state_.options.encoding, "UTF-8");
+    if (!opened->is_open())
+      return fail(Errc::kUnsupported,
+                  fmt::format("this host's iconv cannot convert from {}", state_.options.encoding));
+    iconv_ = std::move(opened);
+    iconv_->measure_unit();
+  }
+  const std::size_t known = invalid_.size();
+  const auto cover_text = [&] { invalid_.resize(known + buffer.size() - start); };
   std::string_view rest = state_.held;
-  if (!iconv_->convert(rest, out, eof)) state_.has_bad_character = true;
+  iconv_->convert(rest, buffer, eof, [&] {
+    cover_text();
+    invalid_.back() = true;
+  });
+  if (!invalid_.empty()) cover_text();
   state_.held.erase(0, state_.held.size() - rest.size());
+  return {};
 }
 
-void TextDecoder::look_for_utf8(std::string_view text, bool eof) {
-  if (!state_.may_be_utf8) return;
-  std::string joined;
-  if (!state_.unchecked.empty()) text = joined = state_.unchecked + std::string(text);
-  state_.unchecked = text.substr(text.size() - (eof ? 0 : unfinished_utf8_bytes(text)));
-  text.remove_suffix(state_.unchecked.size());
-  // In UTF-16 and UTF-32, a line end has zero bytes.
-  const bool wide = iconv_->is_wide();
-  state_.may_be_utf8 = is_utf8(text) && !(wide && text.find('\0') != text.npos);
-  if (wide ? text.find('\n') != text.npos : !is_ascii(text)) state_.differs_from_utf8 = true;
+InvalidCharacters TextDecoder::invalid_in(std::string_view text, std::size_t following) {
+  const std::size_t bytes = text.size() + following;
+  const auto from = invalid_.end() - static_cast<std::ptrdiff_t>(std::min(bytes, invalid_.size()));
+  const auto first = std::find(from, invalid_.end(), true);
+  invalid_.erase(invalid_.begin(), first);
+  if (invalid_.size() <= following) return {};
+  InvalidCharacters out{text.data(), std::vector<bool>(bytes - invalid_.size()),
+                        state_.options.encoding};
+  out.is_invalid.insert(out.is_invalid.end(), invalid_.begin(),
+                        invalid_.end() - static_cast<std::ptrdiff_t>(following));
+  return out;
 }
 
 std::size_t TextDecoder::input_bytes(std::string_view tail) const {
-  if (state_.stage == Stage::kUtf16) return state_.utf16.input_bytes(tail);
-  if (state_.stage != Stage::kIconv) return tail.size() + state_.held.size();
+  if (state_.stage != Stage::kConverting) return tail.size() + state_.held.size();
   Buffer input;
-  Iconv back("UTF-8", state_.encoding);
+  Iconv back("UTF-8", state_.options.encoding);
   std::string_view first = "\n";  // after which any byte order mark is written
-  (void)back.convert(first, input, false);
+  back.convert(first, input, false, [] {});
   input.clear();
-  (void)back.convert(tail, input, true);
+  back.convert(tail, input, true, [] {});
   return input.size() + state_.held.size();
-}
-
-std::string TextDecoder::doubt() const {
-  if (looks_like_utf8())
-    return fmt::format("has text that is valid UTF-8, but is converted from {} as --encoding says",
-                       state_.encoding);
-  if (!has_bad_character()) return {};
-  if (!iconv_ || iconv_->is_wide())
-    return fmt::format("has invalid {}, which becomes NUL bytes",
-                       iconv_ ? state_.encoding : "UTF-16");
-  return fmt::format("has bytes that are not {}, which are left as they are", state_.encoding);
 }
 
 }  // namespace spool

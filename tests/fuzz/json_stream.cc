@@ -2,8 +2,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/json_transcoder.h"
 #include "format/framing.h"
+#include "format/text_decoder.h"
 #include "fuzz/targets.h"
 
 namespace spool::test {
@@ -15,11 +15,12 @@ std::vector<std::string> json_stream_records(std::string_view input, std::size_t
   options.on_bad = FramingOptions::OnBad::kSkip;
   auto framer = Framer::make(options);
   CHECK(framer.has_value());
-  JsonTranscoder transcoder;
+  TextDecoder decoder({TextDecoder::Marks::kConverted});
   Buffer buffer;
   ParsedRecord record;
   std::vector<std::string> records;
   for (bool eof = false;;) {
+    framer->invalid = decoder.invalid_in(buffer.text());
     const auto step = framer->next(buffer.text(), eof, record);
     CHECK(step.has_value() && step->consumed <= buffer.size());
     if (step->got == Framer::Got::kEnd) return records;
@@ -31,7 +32,7 @@ std::vector<std::string> json_stream_records(std::string_view input, std::size_t
     const std::size_t before = buffer.size();
     buffer.append(as_bytes(input.substr(0, read_bytes)));
     input.remove_prefix(buffer.size() - before);
-    transcoder.convert(buffer, before, eof);
+    CHECK(decoder.convert(buffer, before, eof));
   }
 }
 

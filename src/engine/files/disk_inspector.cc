@@ -88,10 +88,22 @@ Result<FileInspector::Comparison> DiskInspector::compare(const FoundFile& file,
                     TextChecksum::of(*tail)};
 }
 
+Result<std::set<std::string>> DiskInspector::encodings_to_try(const FoundFile& file) {
+  std::set<std::string> names = earlier_encodings;
+  if (decoding_.text.marks != TextDecoder::Marks::kConverted || !decoding_.text.encoding.empty())
+    return names;
+  // Resume files do not say so if a release up to 0.10.0 recognized UTF-16 by its zero bytes.
+  TRY_ASSIGN(const std::string_view first, start(file, 2));
+  if (first.size() == 2 && (first[0] == '\0') != (first[1] == '\0'))
+    names.insert(first[0] == '\0' ? "UTF-16BE" : "UTF-16LE");
+  return names;
+}
+
 Result<std::optional<FileInspector::EarlierEncoding>> DiskInspector::earlier_encoding(
     const FoundFile& file, const TrackedFile& known) {
   if (known.stored.bytes == 0) return std::nullopt;
-  for (const std::string& name : earlier_encodings) {
+  TRY_ASSIGN(const auto names, encodings_to_try(file));
+  for (const std::string& name : names) {
     TRY_ASSIGN(const auto opened, open(file));
     TRY_ASSIGN(FileText text, text_of(*opened, file, name));
     TRY_ASSIGN(const std::string start, text.start(static_cast<std::size_t>(known.head.bytes)));

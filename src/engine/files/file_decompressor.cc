@@ -76,31 +76,47 @@ class ZstdDecompressor final : public FileDecompressor {
                                                                  ::ZSTD_freeDCtx};
 };
 
+/// A question mark stands for any byte: bzip2 has its level there.
+constexpr auto kArchiveMagics = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"\x1f\x8b\x08", "gzip"},
+     {"\x28\xb5\x2f\xfd", "zstd"},
+     {"\x50\x2a\x4d\x18", "zstd"},  // pzstd begins so.
+     {"\xfd\x37zXZ", "xz"},
+     {"BZh?1AY&SY", "bzip2"},
+     {"\x04\x22\x4d\x18", "lz4"},
+     {"PK\x03\x04", "zip"},
+     {"PAR1\x15", "Parquet"}});
+
+/// Compares as many bytes as both have.
+bool fits_magic(std::string_view start, std::string_view magic) {
+  for (std::size_t at = 0; at < std::min(start.size(), magic.size()); ++at)
+    if (magic[at] == '?' ? start[at] == '\n' : start[at] != magic[at]) return false;
+  return true;
+}
+
 }  // namespace
 
 std::string_view archive_format_of(std::string_view start) {
-  using Magic = std::pair<std::string_view, std::string_view>;
-  constexpr auto kMagics = std::to_array<Magic>({{"\x1f\x8b\x08", "gzip"},
-                                                 {"\x28\xb5\x2f\xfd", "zstd"},
-                                                 {"\x50\x2a\x4d\x18", "zstd"},  // pzstd begins so.
-                                                 {"\xfd\x37zXZ", "xz"},
-                                                 {"\x04\x22\x4d\x18", "lz4"},
-                                                 {"PK\x03\x04", "zip"},
-                                                 {"PAR1\x15", "Parquet"}});
-  for (const auto& [magic, name] : kMagics)
-    if (start.starts_with(magic)) return name;
-  // The fourth byte is the level.
-  return start.starts_with("BZh") && start.find("1AY&SY") == 4 ? "bzip2" : "";
+  for (const auto& [magic, name] : kArchiveMagics)
+    if (start.size() >= magic.size() && fits_magic(start, magic)) return name;
+  return {};
 }
 
-std::unique_ptr<FileDecompressor> FileDecompressor::open(std::string_view start, std::string name) {
+bool may_begin_archive(std::string_view start) {
+  return std::ranges::any_of(kArchiveMagics, [&](const auto& entry) {
+    return start.size() < entry.first.size() && fits_magic(start, entry.first);
+  });
+}
+
+std::unique_ptr<FileDecompressor> FileDecompressor::open(std::string_view start,
+                                                         const std::string& name) {
   const std::string_view format = archive_format_of(start);
   std::unique_ptr<FileDecompressor> out;
   if (format == "gzip") out = std::make_unique<GzipDecompressor>();
   if (format == "zstd") out = std::make_unique<ZstdDecompressor>();
   if (!out) return out;
-  out->name_ = std::move(name);
-  out->format_ = format;
+  out->subject_ = name.empty() ? fmt::format("the {} data on standard input", format)
+                               : fmt::format("the {} file '{}'", format, name);
   return out;
 }
 
@@ -114,8 +130,8 @@ Result<void> FileDecompressor::drain(Buffer& out, std::size_t bytes) {
   while (bytes > 0 && !needs_input()) {
     const auto done = step(input_.bytes().subspan(at_), {out.end(), bytes}, complete_);
     if (!done)
-      return fail(Errc::kInvalid, fmt::format("cannot decompress the {} file '{}': {}", format_,
-                                              name_, done.error().context));
+      return fail(Errc::kInvalid,
+                  fmt::format("cannot decompress {}: {}", subject_, done.error().context));
     at_ += done->read;
     out.resize(out.size() + done->written);
     bytes -= done->written;
@@ -129,7 +145,7 @@ Result<void> FileDecompressor::drain(Buffer& out, std::size_t bytes) {
 
 Result<void> FileDecompressor::end() const {
   if (complete_) return {};
-  return fail(Errc::kInvalid, fmt::format("the {} file '{}' is truncated", format_, name_));
+  return fail(Errc::kInvalid, fmt::format("{} is truncated", subject_));
 }
 
 }  // namespace spool

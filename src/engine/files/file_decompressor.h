@@ -14,6 +14,8 @@ namespace spool {
 /// Returns the format whose magic number `start` begins with: "gzip", "zstd", "xz", "lz4", "bzip2",
 /// "zip" or "Parquet". Returns "" for anything else. Only the first two can be decompressed.
 [[nodiscard]] std::string_view archive_format_of(std::string_view start);
+/// Returns whether `start` is only a part of such a magic number, so that more bytes must decide.
+[[nodiscard]] bool may_begin_archive(std::string_view start);
 
 /// Call drain() repeatedly, append more of the file to input() whenever needs_input(), and call
 /// end() when the file has no more. Concatenated gzip members or zstd frames give one text. Zeros
@@ -21,9 +23,9 @@ namespace spool {
 class FileDecompressor {
  public:
   /// Returns null unless `start` begins a gzip or zstd file. `start` is only inspected, so it must
-  /// also be appended to input(). `name` is for messages.
+  /// also be appended to input(). `name` is for messages, and is empty for standard input.
   [[nodiscard]] static std::unique_ptr<FileDecompressor> open(std::string_view start,
-                                                              std::string name);
+                                                              const std::string& name);
   virtual ~FileDecompressor() = default;
 
   /// Returns whether drain() can make no progress until more is appended to input().
@@ -49,8 +51,7 @@ class FileDecompressor {
   /// error's context is the bare reason, to which drain() adds the file's name.
   [[nodiscard]] virtual Result<Step> step(Bytes in, MutableBytes out, bool first) = 0;
 
-  std::string name_;
-  std::string_view format_;
+  std::string subject_;  ///< This is what messages call the input.
   Buffer input_;
   std::size_t at_ = 0;     ///< This many bytes of `input_` are consumed.
   bool full_ = false;      ///< The last step filled its output, and may have more.

@@ -118,7 +118,6 @@ class FileLoader {
     /// It covers the bytes read last, which begin at `guard_at`. They are read again after each
     /// read, because they change if the file is truncated and refilled.
     TextChecksum guard;
-    bool found_encoding_problem = false;
   };
   /// What the pass does after a file.
   enum class Next : std::uint8_t {
@@ -214,7 +213,6 @@ class FileLoader {
   void advance(Reading& r, const TextParser::ParseProgress& parsed);
   /// Gives the sink the first `bytes` of the buffer. Returns false if the load must stop.
   [[nodiscard]] Result<bool> parse_buffer(Reading& r, std::size_t bytes, bool eof);
-  [[nodiscard]] Result<void> warn_of_encoding(Reading& r);
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
   /// Handles a compressed file that is cut off, which is an error only if no more of it can come.
   [[nodiscard]] Result<Next> await_compressed_rest(Reading& r, const Error& truncated);

@@ -130,6 +130,7 @@ void FileLoader::advance(Reading& r, const TextParser::ParseProgress& parsed) {
 Result<bool> FileLoader::parse_buffer(Reading& r, std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
   for (;;) {
+    framer_.invalid = r.text.invalid_in(buffer_.text());
     TextParser::ParseProgress parsed;
     auto more = parser_.parse(buffer_.text().substr(0, bytes), eof, parsed);
     advance(r, parsed);
@@ -144,15 +145,6 @@ Result<bool> FileLoader::parse_buffer(Reading& r, std::size_t bytes, bool eof) {
   }
 }
 
-Result<void> FileLoader::warn_of_encoding(Reading& r) {
-  if (r.found_encoding_problem) return {};
-  TRY_ASSIGN(const std::string problem, r.text.encoding_problem());
-  if (problem.empty()) return {};
-  r.found_encoding_problem = r.file.is_partial = true;
-  report_once(r.file, "encoding", {Level::kWarning, fmt::format("'{}' {}", r.file.path, problem)});
-  return {};
-}
-
 /// Appends `got` bytes of text to the buffer. Fails with Errc::kDeleted if the file was truncated,
 /// because those bytes may then belong to its new content.
 Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
@@ -163,7 +155,6 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
   const std::int64_t before = r.text.file_position();
   TRY_ASSIGN(got, r.text.read(buffer_, bytes));
   bytes_done_ += r.text.file_position() - before;
-  TRY(warn_of_encoding(r));
   if (!r.text.plain()) return {};
   Buffer again;
   TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
@@ -376,8 +367,10 @@ Result<void> FileLoader::match_stored_encoding(TrackedFile& f) {
   DiskInspector& inspector = tracker_.inspector();
   f.earlier_encoding.reset();
   f.fits_encoding = f.fits_encoding || f.stored.bytes == 0;
-  if (f.fits_encoding || f.gone() || inspector.earlier_encodings.empty()) return {};
+  if (f.fits_encoding || f.gone()) return {};
   const FoundFile found{.path = f.path, .version = f.version, .active_path = f.active_path};
+  TRY_ASSIGN(const auto others, inspector.encodings_to_try(found));
+  if (others.empty()) return {};
   TRY_ASSIGN(const auto now, inspector.compare(found, f.stored));
   f.fits_encoding = now.begins_with_it();
   if (f.fits_encoding) {

@@ -24,7 +24,6 @@ constexpr std::size_t kTextPieceBytes = std::size_t{128} << 10;
 constexpr std::size_t kMagicBytes = 16;
 /// A byte of input rarely becomes more text than this.
 constexpr std::size_t kTextGrowth = 4;
-constexpr std::size_t kByteOrderMarkBytes = 2;
 /// These limit a TextIndex. The start of a file is compared at each change anyway.
 constexpr std::int64_t kIndexFromBytes = std::int64_t{64} << 10;
 constexpr std::int64_t kIndexSpacingBytes = 2048;
@@ -176,7 +175,7 @@ Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, 
   if (decoding.keeps_archives && !text.decompressor_ && !archive_format_of(magic.text()).empty())
     return text;
   if (text.decompressor_ || TextDecoder::converts(decoding.text, magic.text()))
-    text.decoder_.emplace(text.options_ = decoding.text);
+    text.decoder_.emplace(decoding.text);
   if (text.decoder_ && !text.decompressor_ && decoding.index != nullptr) {
     TRY_ASSIGN(const FileVersion version, file.version());
     text.index_ = decoding.index;
@@ -227,32 +226,6 @@ Result<void> FileText::jump_towards(std::int64_t position) {
   return {};
 }
 
-Result<bool> FileText::rest_is_utf8() const {
-  TRY_ASSIGN(FileText rest, open(*file_, {.decompress = compressed(), .text = options_}, size_));
-  if (auto state = compressed() ? std::nullopt : decoder_->state()) {
-    rest.decoder_.emplace(std::move(*state));
-    rest.read_ = read_;
-    rest.position_ = position_;
-  }
-  rest.finished_ = finished_;
-  for (Buffer piece; pending_signal() == 0; piece.clear()) {
-    const bool looked_so = rest.looks_like_utf8();
-    // The reading itself reports an error when it gets there.
-    if (rest.read(piece, kTextPieceBytes).value_or(0) == 0 ||
-        (looked_so && !rest.looks_like_utf8()))
-      return rest.looks_like_utf8();
-  }
-  return fail(Errc::kCancelled, "cancelled");
-}
-
-Result<std::string> FileText::encoding_problem() {
-  if (looks_like_utf8() && !std::exchange(rest_is_checked_, true)) {
-    TRY_ASSIGN(const bool is_utf8, rest_is_utf8());
-    if (!is_utf8) decoder_->rule_out_utf8();
-  }
-  return decoder_ ? decoder_->doubt() : std::string();
-}
-
 Result<std::size_t> FileText::read_file(Buffer& out, std::size_t bytes) {
   const auto left = static_cast<std::size_t>(std::max<std::int64_t>(size_ - read_, 0));
   TRY_ASSIGN(const std::size_t got, file_->read(read_, std::min(bytes, left), out));
@@ -275,7 +248,7 @@ Result<std::size_t> FileText::read_decompressed(Buffer& out, std::size_t bytes) 
 
 /// Converts about `bytes` into `transcoded_`, which is empty. Returns false at the end of the file.
 Result<bool> FileText::convert_more(std::size_t bytes) {
-  const std::size_t least = !skipping_ ? kMagicBytes : position_ == 0 ? kByteOrderMarkBytes : 1;
+  const std::size_t least = skipping_ ? 1 : kMagicBytes;
   TRY_ASSIGN(
       const std::size_t got,
       read_decompressed(transcoded_, std::max(skipping_ ? bytes / kTextGrowth : bytes, least)));
@@ -285,7 +258,8 @@ Result<bool> FileText::convert_more(std::size_t bytes) {
     read_ -= static_cast<std::int64_t>(got - lines);
     transcoded_.resize(lines);
   }
-  decoder_->convert(transcoded_, 0, got == 0 && (decompressor_ ? end().has_value() : finished_));
+  const bool eof = got == 0 && (decompressor_ ? end().has_value() : finished_);
+  TRY(decoder_->convert(transcoded_, 0, eof));
   return got > 0;
 }
 
@@ -329,10 +303,10 @@ Result<std::string> FileText::skip_to(std::int64_t position, TextChecksum* all) 
         read(piece, std::min(kTextPieceBytes, static_cast<std::size_t>(position - position_))));
     if (got == 0) break;
     if (all != nullptr) all->extend(piece.text().substr(before));
+    (void)invalid_in({});  // The decoder would otherwise remember all of them.
     if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
   }
   skipping_ = false;
-  if (decoder_) decoder_->forget_doubts();
   return std::string(piece.text());
 }
 

@@ -150,15 +150,10 @@ class FileText {
   [[nodiscard]] Result<void> end() const {
     return decompressor_ ? decompressor_->end() : Result<void>();
   }
-  /// Returns why the encoding seems wrong, or "" if it seems right. Skipped text does not count.
-  /// There are two reasons:
-  /// - The text that was read has a bad character.
-  /// - The file is converted from another encoding, but its bytes look like UTF-8. To be sure, the
-  ///   function then reads the rest of the file.
-  [[nodiscard]] Result<std::string> encoding_problem();
-  /// Returns whether the bytes so far are valid UTF-8, although they are converted as something
-  /// else.
-  [[nodiscard]] bool looks_like_utf8() const { return decoder_ && decoder_->looks_like_utf8(); }
+  /// Returns the invalid characters of `text`, which ends with the last read().
+  [[nodiscard]] InvalidCharacters invalid_in(std::string_view text) {
+    return decoder_ ? decoder_->invalid_in(text, transcoded_.size()) : InvalidCharacters();
+  }
   /// Returns whether the conversion waits for the rest of an incomplete character.
   [[nodiscard]] bool holds_back() const { return decoder_ && decoder_->holds_back(); }
   /// Says that the file cannot grow, so that its last bytes are converted even if incomplete.
@@ -170,7 +165,6 @@ class FileText {
   [[nodiscard]] Result<TextChecksum> checksum_before(std::int64_t file_position) const;
   [[nodiscard]] Result<void> add_to_index();
   [[nodiscard]] Result<void> jump_towards(std::int64_t position);
-  [[nodiscard]] Result<bool> rest_is_utf8() const;
   [[nodiscard]] Result<std::size_t> read_file(Buffer& out, std::size_t bytes);
   [[nodiscard]] Result<std::size_t> read_decompressed(Buffer& out, std::size_t bytes);
 
@@ -182,9 +176,7 @@ class FileText {
   std::optional<TextDecoder> decoder_;
   Buffer transcoded_;  ///< It holds converted text that read() has not returned yet.
   bool finished_ = false;
-  bool skipping_ = false;  ///< skip_to() is running, and must not convert beyond its goal.
-  bool rest_is_checked_ = false;
-  TextDecoder::Options options_;
+  bool skipping_ = false;       ///< skip_to() is running, and must not convert beyond its goal.
   TextIndex* index_ = nullptr;  ///< It is null unless the file is converted and not compressed.
   FileId id_;                   ///< This is the file's key in `index_`.
 };

@@ -43,7 +43,7 @@ Result<bool> CursorLoader::parse_records(std::string_view text, bool eof, ParseP
 
 void CursorLoader::begin_output() {
   begin_input({}, {});
-  decoder_.begin_output();
+  decoder_ = TextDecoder(options_.decoding(framer_));
   target_.numbers->select(0);
   if (!options_.cursor->paged) return;
   FramingOptions framing = options_.framing;
@@ -54,8 +54,9 @@ void CursorLoader::begin_output() {
 }
 
 Result<void> CursorLoader::parse_output(Buffer& text, std::size_t old, bool eof) {
-  decoder_.convert(text, old, eof);
+  TRY(decoder_.convert(text, old, eof));
   text.make_room(JsonRecordParser::kPadding);
+  framer_.invalid = decoder_.invalid_in(text.text());
   if (page_) page_->read_ahead(text.text(), eof);
   std::size_t used = 0;
   for (ParseProgress progress{.position = {}, .has_more = true};
@@ -87,11 +88,9 @@ Result<void> CursorLoader::run() {
     target_.producer().follow_partitions();
     return !stops_for_partitions();
   };
-  const auto loaded = command_.load({target_.producer(), waiter_.downstream(), options_.framing,
-                                     std::bind_front(&CursorLoader::begin_output, this),
-                                     std::bind_front(&CursorLoader::parse_output, this), goes_on});
-  decoder_.end();
-  return loaded;
+  return command_.load({target_.producer(), waiter_.downstream(), options_.framing,
+                        std::bind_front(&CursorLoader::begin_output, this),
+                        std::bind_front(&CursorLoader::parse_output, this), goes_on});
 }
 
 }  // namespace spool

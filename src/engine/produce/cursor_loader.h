@@ -4,7 +4,6 @@
 /// CursorCommand runs the command, perhaps repeatedly. The outputs may overlap, so this class
 /// parses each output and drops the records that an earlier run has stored.
 
-#include "engine/produce/input_decoder.h"
 #include "engine/produce/record_loader.h"
 #include "engine/programs/cursor/page_cutter.h"
 
@@ -15,10 +14,7 @@ namespace spool {
 class CursorLoader final : public RecordLoader {
  public:
   CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& counted)
-      : RecordLoader(parts),
-        command_(command),
-        counted_(counted),
-        decoder_(framer_, options_, parts.engine.reporter) {}
+      : RecordLoader(parts), command_(command), counted_(counted) {}
 
   /// Runs the command as often as the options say, and stores the new records of each run. Call it
   /// once, after LoadSink::start().
@@ -40,7 +36,7 @@ class CursorLoader final : public RecordLoader {
 
   CursorCommand& command_;
   CountedBadRecords& counted_;
-  InputDecoder decoder_;
+  TextDecoder decoder_;
   std::optional<PageCutter> page_;  ///< It is set with --paged.
   std::int64_t entries_ = 0;        ///< The page's parsed records, including malformed ones.
   bool met_entry_ = false;          ///< The framer's last step has found an entry.

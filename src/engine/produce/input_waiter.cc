@@ -30,9 +30,9 @@ void InputWaiter::on_read(std::string_view fresh) {
 }
 
 bool InputWaiter::wants_rest_of_pipe() {
-  if (options_.program.has_program() || options_.producer.transactional || options_.rate)
+  if (options_.program.exec || options_.piped || options_.producer.transactional || options_.rate)
     return false;
-  return pending_signal() != 0 && !downstream_.failed();
+  return pending_signal() != 0 && input_.is_pipe() && !downstream_.failed();
 }
 
 bool InputWaiter::wait(std::int64_t until_ms, int watch_fd) {

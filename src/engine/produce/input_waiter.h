@@ -54,9 +54,9 @@ class InputWaiter {
   /// - with --rate, which has its own pauses;
   /// - with a program, which after a signal would not take the records that have gathered.
   void on_read(std::string_view fresh);
-  /// Returns whether the caller should read the pipe once more, to store what was written before a
-  /// signal. Returns false if the Downstream has failed, or if those records would not be stored:
-  /// a signal stops a program and aborts a transaction, and --rate forbids the burst.
+  /// Returns whether the caller should read the input, a pipe, to its end after a signal. Returns
+  /// false if the Downstream has failed, or if those records would not be stored: a signal stops an
+  /// external program and aborts a transaction, and --rate forbids the burst.
   [[nodiscard]] bool wants_rest_of_pipe();
   /// Starts --linger, unless an earlier record is still waiting for its flush.
   void on_record() {

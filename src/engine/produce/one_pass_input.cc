@@ -14,6 +14,8 @@ namespace spool {
 namespace {
 
 constexpr int kBulkPauseReads = 16;
+/// After a signal, a pipe is read for at most this long.
+constexpr std::int64_t kRestOfPipeMs = 1000;
 /// Linux keeps this much of a line that is typed at a terminal, and silently drops the rest.
 constexpr std::size_t kTerminalLineMax = 4095;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
@@ -60,6 +62,7 @@ void OnePassInput::tee(std::string_view text) {
 /// Parses the records in the first `bytes` of the buffer, and removes their text.
 Result<bool> OnePassInput::parse_buffer(std::size_t bytes, bool eof) {
   buffer_.make_room(JsonRecordParser::kPadding);
+  framer_.invalid = decoder_.invalid_in(buffer_.text());
   TextSink::ParseProgress progress;
   auto goes_on = loader_.parse_text(buffer_.text().substr(0, bytes), eof, progress);
   buffer_.consume_front(progress.used);
@@ -76,17 +79,12 @@ Result<bool> OnePassInput::wait_for_text() {
     if (input_.readable_now()) return true;
     if (auto goes_on = parse_buffer(lines, true); goes_on != true) return goes_on;
   }
-  // A live input may never end, so a pause releases the decoder's warning.
-  if (decoder_.holds_warning()) {
-    if (!waiter_.wait(steady_ms() + kRecordIdleMs)) return false;
-    if (!input_.readable_now()) decoder_.warn();
-  }
   return waiter_.wait();
 }
 
 /// Stores part of a large file of plain lines on two threads. Returns false if it stored nothing.
 bool OnePassInput::send_in_bulk() {
-  if (options_.tee || !decoder_.text().passes_unchanged()) return false;
+  if (options_.tee || !decoder_.passes_unchanged()) return false;
   if (bulk_pause_ > 0) {
     --bulk_pause_;
     return false;
@@ -110,12 +108,12 @@ Result<bool> OnePassInput::parse_fresh(std::size_t from, bool eof) {
   } else {
     tee(fresh);
   }
-  decoder_.convert(buffer_, from, eof);
+  TRY(decoder_.convert(buffer_, from, eof));
   if (buffer_.size() > from && !std::exchange(inspected_, true))
     loader_.inspect(input_.name(), buffer_.text().substr(from));
   auto goes_on = parse_buffer(buffer_.size(), eof);
   if (goes_on == false && loader_.count_reached()) {
-    const std::size_t rest = decoder_.text().input_bytes(buffer_.text());
+    const std::size_t rest = decoder_.input_bytes(buffer_.text());
     input_.give_back(rest);
     held.resize(held.size() - std::min(held.size(), rest));
   }
@@ -123,13 +121,22 @@ Result<bool> OnePassInput::parse_fresh(std::size_t from, bool eof) {
   return goes_on;
 }
 
-/// Parses what the pipe holds after a signal, because its writer will not send that text again.
-Result<void> OnePassInput::parse_rest_of_pipe() {
-  const std::size_t before = buffer_.size();
-  const std::size_t bytes = input_.left_in_pipe();
-  if (bytes == 0) return {};
-  TRY(input_.read(buffer_, bytes));
-  TRY(parse_fresh(before, false));
+/// Reads a pipe to its end after a signal, because its writer will not send that text again, and
+/// may flush more as it exits. Only whole lines are parsed, since the writer may have been killed.
+Result<void> OnePassInput::parse_rest_of_pipe(bool has_ended) {
+  const std::int64_t until_ms = steady_ms() + kRestOfPipeMs;
+  set_signal_grace(kSignalGraceMs + kRestOfPipeMs);
+  bool goes_on = true;
+  while (goes_on && !has_ended && input_.wait_until(until_ms)) {
+    const std::size_t before = buffer_.size();
+    // Compressed input is truncated if its writer was killed.
+    has_ended = input_.read(buffer_, Input::kReadBytes) != Input::Got::kData;
+    TRY_ASSIGN(goes_on, parse_fresh(before, false));
+    waiter_.downstream().poll();
+  }
+  if (const std::size_t lines = buffer_.text().rfind('\n') + 1;
+      goes_on && lines > 0 && framer_.joins_lines())
+    TRY(parse_buffer(lines, true));
   if (loader_.count_reached()) buffer_.clear();  // The rest is unwanted, not an unfinished record.
   return {};
 }
@@ -138,12 +145,12 @@ Result<bool> OnePassInput::read_file() {
   InputFile file{input_.name(), {}};
   if (options_.shape.inherits_times) file.modified = modification_time(file.name);
   loader_.begin_input(file.name, file);
-  decoder_.begin(file.name);
+  decoder_ = TextDecoder(options_.decoding(framer_));
   inspected_ = false;
   for (;;) {
     TRY_ASSIGN(const bool is_readable, wait_for_text());
     if (!is_readable || waiter_.must_stop()) {
-      if (waiter_.wants_rest_of_pipe()) TRY(parse_rest_of_pipe());
+      if (waiter_.wants_rest_of_pipe()) TRY(parse_rest_of_pipe(false));
       return false;
     }
     if (send_in_bulk()) continue;
@@ -152,6 +159,11 @@ Result<bool> OnePassInput::read_file() {
                input_.read(buffer_, options_.rate ? Input::kRatedReadBytes : Input::kReadBytes));
     if (got == Input::Got::kEnd) return false;
     const bool eof = got == Input::Got::kFileEnd;
+    if (eof && waiter_.wants_rest_of_pipe()) {
+      TRY(parse_fresh(before, false));
+      TRY(parse_rest_of_pipe(true));
+      return false;
+    }
     if (eof) waiting_.reset();
     waiter_.on_input();
     waiter_.on_read(buffer_.text().substr(before));
@@ -185,13 +197,13 @@ Result<void> OnePassInput::run() {
         Level::kRoutine);
   auto read = read_all();
   waiting_.reset();
-  decoder_.end();
   return read;
 }
 
 std::int64_t OnePassInput::count_rest() {
   if (buffer_.empty() || loader_.count_reached()) return 0;
   framer_.on_skip = nullptr;
+  framer_.invalid = {};
   std::int64_t rest = 0;
   ParsedRecord record;
   std::size_t used = 0;

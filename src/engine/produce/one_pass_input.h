@@ -8,7 +8,6 @@
 #include <string>
 
 #include "base/long_wait.h"
-#include "engine/produce/input_decoder.h"
 #include "engine/produce/record_loader.h"
 
 namespace spool {
@@ -17,13 +16,8 @@ namespace spool {
 class OnePassInput {
  public:
   OnePassInput(Input& input, Framer& framer, RecordLoader& loader, InputWaiter& waiter,
-               const ProduceOptions& options, const Reporter& reporter)
-      : input_(input),
-        framer_(framer),
-        loader_(loader),
-        waiter_(waiter),
-        options_(options),
-        decoder_(framer, options, reporter) {}
+               const ProduceOptions& options)
+      : input_(input), framer_(framer), loader_(loader), waiter_(waiter), options_(options) {}
 
   /// Reads until the input ends, -c (--count) is reached or the InputWaiter says to stop. Fails if
   /// the input cannot be read, or if a bad record stops the load.
@@ -54,7 +48,7 @@ class OnePassInput {
   [[nodiscard]] Result<void> read_all();
   [[nodiscard]] Result<bool> read_file();
   [[nodiscard]] Result<bool> wait_for_text();
-  [[nodiscard]] Result<void> parse_rest_of_pipe();
+  [[nodiscard]] Result<void> parse_rest_of_pipe(bool has_ended);
   [[nodiscard]] bool send_in_bulk();
   [[nodiscard]] Result<bool> parse_fresh(std::size_t from, bool eof);
   [[nodiscard]] Result<bool> parse_buffer(std::size_t bytes, bool eof);
@@ -67,7 +61,7 @@ class OnePassInput {
   InputWaiter& waiter_;
   const ProduceOptions& options_;
   const std::int64_t total_bytes_ = options_.command.empty() ? input_.total_bytes() : 0;
-  InputDecoder decoder_;
+  TextDecoder decoder_;
   Buffer buffer_;  ///< The UTF-8 text that is not parsed yet.
   /// It tells the user that --pipe is waiting for the end of the input.
   std::optional<LongWait> waiting_;

@@ -75,12 +75,18 @@ Result<bool> PipeLoader::parse_records(std::string_view text, bool eof, ParsePro
     const std::string_view rest = text.substr(progress.used);
     const std::size_t most =
         gets_all_ || rest.size() <= line_bytes_max_ ? SIZE_MAX : line_bytes_max_;
-    if (!framer_.at_record() || (most != SIZE_MAX && rest.find('\n') > most)) {
-      // The framer rejects a line that exceeds the limit, or as much of it as there is.
+    const std::size_t invalid = framer_.invalid.find(rest);
+    const std::string_view valid =
+        invalid == rest.npos ? rest : rest.substr(0, rest.substr(0, invalid).rfind('\n') + 1);
+    const bool is_invalid = valid.empty() && !rest.empty();
+    if (!framer_.at_record() || is_invalid || (most != SIZE_MAX && rest.find('\n') > most)) {
+      // The framer rejects a line that has an invalid character or exceeds the limit.
+      const std::size_t before = progress.used;
       if (auto goes_on = parse_next(rest, eof, progress); goes_on != true) return goes_on;
+      if (is_invalid && progress.used == before) break;  // Its end is still to come.
       continue;
     }
-    const auto lines = feed(rest, most, eof);
+    const auto lines = feed(valid, most, eof || valid.size() < rest.size());
     if (!lines) return false;
     progress.used += lines->bytes;
     long_line_bytes_ += lines->bytes;

@@ -55,9 +55,17 @@ Result<void> ProgramDriver::start(Job job) {
   return {};
 }
 
+/// Returns whether a signal has ended the work. A query without a resume file goes on for a moment,
+/// because its input may be a pipe, which cannot be read again.
+bool ProgramDriver::is_interrupted() const {
+  if (pending_signal() == 0) return false;
+  return rules_.options.exec || target_.resume_file() != nullptr || target_.is_transactional() ||
+         signal_overdue();
+}
+
 /// Gives the runner the records that it accepts, and polls it. It does not wait for the program.
 void ProgramDriver::step() {
-  while (phase_ == Phase::kRunning && pending_signal() == 0) {
+  while (phase_ == Phase::kRunning && !is_interrupted()) {
     const bool expects_more =
         flowing_ && !queue_.commit_needed &&
         (queue_.partitions.size() == 1 || queue_.undelivered_bytes() < kUndeliveredMax);
@@ -140,9 +148,9 @@ void ProgramDriver::restart_runner() {
 }
 
 void ProgramDriver::run_until(const std::function<bool()>& done) {
-  for (poll(); phase_ == Phase::kRunning && pending_signal() == 0 && !done(); poll()) {
+  for (poll(); phase_ == Phase::kRunning && !is_interrupted() && !done(); poll()) {
     WaitSet wait;
-    wait.add(signal_fd());
+    if (pending_signal() == 0) wait.add(signal_fd());  // Afterwards, spool interrupts each wait.
     prepare_wait(wait);
     wait.wait();
   }

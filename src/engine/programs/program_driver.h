@@ -170,6 +170,7 @@ class ProgramDriver final : public Downstream {
                                const InputSource& source);
   /// Adds hints to the error if the target has refused a result whose input record is unknown.
   [[nodiscard]] Result<void> with_refusal_hints(Result<void> done);
+  [[nodiscard]] bool is_interrupted() const;
   void step();
   /// Polls and waits until `done` returns true, the runner stops, or a signal arrives.
   void run_until(const std::function<bool()>& done);

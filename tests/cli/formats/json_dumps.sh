@@ -44,7 +44,7 @@ for layout in "[$a,$b]" "[]\n[$a]\n[\n  $b\n]\n" "$a$b" "$a\r$b\r" "$bom$a\r\n$b
 	load "$layout"
 	stored %v ab
 done
-for encoding in UTF-16 UTF-16LE UTF-16BE; do
+for encoding in UTF-16 UTF-32; do
 	n=$((n + 1))
 	printf '{"value":"\303\244\342\202\254\360\237\230\200"}\r\n' | iconv -f UTF-8 -t $encoding >in
 	run spool produce "t$n" -J in in

@@ -1,40 +1,45 @@
 #!/bin/sh
 # ctest: slow
-# --encoding: how far a bad character reaches, when UTF-8 is suspected, and what an append costs.
+# --encoding: how far a bad character reaches, what -K drops, and what an append costs.
 . "$(dirname "$0")/../common.sh"
 cd "$T"
 
 # spoils_one_line ENCODING BYTES
 spoils_one_line() {
 	{ printf %b "$2" && printf '\nsecond\nthird\n' | iconv -t "$1"; } >bad
-	run spool produce "bad-$1" bad --encoding "$1"
-	expect_status 0
-	expect_err_has warning
-	expect_eq 'second third ' "$(spool consume "bad-$1" -n 2 -D ' ')" "$1"
+	run spool produce stopped bad --encoding "$1"
+	expect_status 5
+	expect_err_has "'bad' line 1" "not valid in $1"
+	n=0
+	for more in '' "--resume=$1.bad" --pipe=cat; do
+		n=$((n + 1))
+		spool produce "bad$n-$1" bad --encoding "$1" --on-bad skip $more 2>err
+		expect_eq 'second third ' "$(spool consume "bad$n-$1" -D ' ')" "$1 $more"
+	done
 }
 spoils_one_line UTF-16LE '\075\0330'
 spoils_one_line UTF-16BE '\0334\01'
 spoils_one_line UTF-32LE '\01\01\01\01'
+spoils_one_line ASCII '\0303\0251'
+spoils_one_line UTF-8 '\0351'
 spoils_one_line SHIFT_JIS '\0202'
 spoils_one_line GB18030 '\0201\060'
 spoils_one_line ISO-2022-JP '\033\044B\044'
 
 printf '\377\376a\0\n\0b' | gzip >odd.gz
 run spool produce odd odd.gz --resume odd.state
-expect_err_has 'invalid UTF-16'
-expect_eq 2 "$(spool consume odd | wc -l)"
+expect_status 5
+expect_err_has 'line 2' 'not valid in UTF-16LE'
 
-{ printf '\303\251\n' && seq 200000; } >utf8
-{ cat utf8 && printf '\351\n'; } >latin
-gzip -k utf8 latin
-for suffix in '' .gz; do
-	for option in --lines --count=1 --resume=state$suffix; do
-		run spool produce "t$suffix" "latin$suffix" --encoding LATIN1 "$option"
-		expect_ok
-		run spool produce "t$suffix" "utf8$suffix" --encoding LATIN1 "$option"
-		expect_err_has 'valid UTF-8'
-	done
-done
+# keyed WANTED OPTION...
+keyed() {
+	wanted=$1
+	shift
+	expect_eq "$wanted" "$(printf '\357\273\277k:v\r\n' | spool produce keyed "$@" --report='%k{hex} %v{hex}')" "$*"
+}
+keyed '6b 76' -K:
+keyed '6b 760d' -K: -D '\n'
+keyed '6b efbbbf6b3a760d' -k k
 
 ends_with() {
 	[ "$(spool consume "$encoding" -n 1 2>/dev/null)" = "$1" ]

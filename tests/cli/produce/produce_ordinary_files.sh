@@ -99,7 +99,7 @@ printf '\377\376\351\000\n\000' | spool produce marked --encoding WINDOWS-1252
 expect_eq "$e $e " "$(got marked)"
 echo "$e" >utf8
 run spool produce twice utf8 --encoding WINDOWS-1252
-expect_err_has warning UTF-8
+expect_ok
 run spool produce twice utf8 --encoding WINDOWS-9999
 expect_status 2
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# produce unpacks named gzip and zstd files, and warns of what it or retention would spoil.
+# produce unpacks gzip and zstd, refuses other archives, and warns of what it or retention would spoil.
 # ctest: sample
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
@@ -32,9 +32,21 @@ for pack in gzip zstd; do
 	expect_ok
 	spool consume $pack-whole -D '' | cmp - packed
 	run spool produce $pack-stdin <packed
-	expect_status 0
-	expect_err_has "standard input looks like $pack data"
+	expect_ok
+	spool consume $pack-stdin | cmp - lines
 done
+
+printf '\3757zXZ\0\n1\n' >other.xz
+run spool produce refused lines other.xz
+expect_status 5
+expect_err_has "'other.xz' has xz data"
+run spool produce refused <other.xz
+expect_status 5
+expect_eq '' "$(spool consume refused 2>/dev/null)"
+run spool produce unpacked --pipe 'tail -n 1' <other.xz
+expect_ok
+printf BZh | spool produce unpacked
+expect_eq 1BZh "$(spool consume unpacked -D '')"
 
 printf '\211PNG\r\n\032\n\0\0\0\rIHDR\n' >image.png
 run spool produce image image.png
@@ -47,7 +59,7 @@ done
 
 # The NUL bytes of a wide encoding are gone after the conversion, so they show no binary data.
 seq 3 | iconv -t UTF-16 >marked
-run spool produce wide marked
+run spool produce wide <marked
 expect_ok
 for encoding in UTF-16LE UTF-32BE; do
 	seq 3 | iconv -t $encoding >unmarked

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """produce and a signal. Invariant: every line that was written before the signal is stored, in order.
 
-With a program, --rate or --transaction, the unread lines stay in the pipe. $SPOOL_SEED chooses the writes."""
+With an external program, --rate or --transaction, the unread lines stay in the pipe. $SPOOL_SEED chooses the writes."""
 
 import ctypes
 import fcntl
@@ -66,7 +66,7 @@ def write_unread(child, fd, text):
 
 def test_a_signal_does_not_overtake_the_input(root):
     """The pipe holds more than one ordinary read."""
-    for n, options in enumerate(((), ("-T",), ("--report",), ("--linger", "1s"))):
+    for n, options in enumerate(((), ("-T",), ("--report",), ("--linger", "1s"), ("--record-start", "^line"))):
         source, sink = os.pipe()
         fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 512 * KIB)
         child = start(root, f"t{n}", *options, stdin=source)
@@ -104,14 +104,36 @@ def test_an_unfinished_line_is_reported(root):
     equal(spool(root, "consume", "t"), b"whole\n")
 
 
-def test_compressed_bytes_are_not_stored_as_lines(root):
+def test_a_compressed_pipe_is_read_too(root):
     fifo = f"{root}/fifo"
     os.mkfifo(fifo)
     sink = os.open(fifo, os.O_RDWR)
     child = start(f"{root}/log", "t", fifo)
     write_unread(child, sink, gzip.compress(lines(0, 5000), mtime=0))
     interrupt(child, signal.SIGTERM)
-    assert lines(0, 5000).startswith(spool(f"{root}/log", "consume", "t"))
+    expect_lines(f"{root}/log", "t", 5000)
+
+
+def test_a_writer_may_flush_as_it_exits(root):
+    for n, options in enumerate(((), ("--jq", "."), ("--record-start", "."))):
+        source, sink = os.pipe()
+        child = start(root, f"t{n}", *options, stdin=source)
+        child.send_signal(signal.SIGTERM)
+        wait_idle(child, main_only=True)
+        os.write(sink, b"1\n2\n3")
+        os.close(sink)
+        assert b"the last 1 byte read" in child.communicate(timeout=PATIENCE)[1]
+        equal((options, spool(root, "consume", f"t{n}")), (options, b"1\n2\n"))
+
+
+def test_a_magic_number_may_come_in_pieces(root):
+    child = start(root, "t", stdin=subprocess.PIPE)
+    packed = gzip.compress("line 0\n".encode("utf-16"))
+    for byte in packed[:3]:
+        os.write(child.stdin.fileno(), bytes([byte]))
+        wait_idle(child)
+    equal(child.communicate(packed[3:], timeout=PATIENCE)[1], b"")
+    expect_lines(root, "t", 1)
 
 
 def test_lines_that_would_not_be_stored_stay_in_the_pipe(root):

@@ -109,11 +109,11 @@ TEST_F(LoadTest, StreamInputEndsARecordWithEachFile) {
   EXPECT_EQ(values("t"), (Values{"a", "b", "a", "b"}));
 }
 
-TEST_F(LoadTest, InputDecoderConvertsAndDoubtsTheEncoding) {
+TEST_F(LoadTest, ConvertsTheNamedEncodingInSilence) {
   options.encoding = "ISO-8859-1";
   must(load("\xc3\xa9\n"));
   EXPECT_EQ(values("t"), Values{"\xc3\x83\xc2\xa9"});
-  EXPECT_THAT(said, testing::HasSubstr("UTF-8"));
+  EXPECT_EQ(said, "");
 }
 
 TEST_F(LoadTest, InputWaiterKeepsToTheRate) {
