@@ -34,6 +34,7 @@ struct ParsedRecord {
   bool key_given = false;
   bool key_is_json = false;  ///< the key is the text of a JSON value other than a string
   bool headers_given = false;
+  bool offset_given = false;  ///< the record is from a dump of a topic
 
   /// Empties everything; keeps the capacity of `headers`.
   void clear() {
@@ -41,7 +42,7 @@ struct ParsedRecord {
     headers.clear();
     partition.reset();
     timestamp.reset();
-    value_given = key_given = key_is_json = headers_given = false;
+    value_given = key_given = key_is_json = headers_given = offset_given = false;
   }
 };
 

@@ -3,6 +3,7 @@
 """Invariant: a key stays in one partition, whichever client placed it, and whatever dump it comes from."""
 
 import os
+import random
 
 import search_path  # noqa: F401
 from harness import equal, main
@@ -73,6 +74,68 @@ def test_a_job_keeps_its_hash(root):
                 equal(split_keys(run, topic), 0)
                 run(f"topics trim {topic} -o end -y -q")
                 run(f"produce {topic} -K: --partitioner {after}", text=keys(100, 150))
+
+
+def dump(run, topic, name):
+    (run.folder / name).write_text("".join(line + "\n" for line in run(f"consume {topic} -J")))
+
+
+def test_dumps_go_into_any_partition_count(root):
+    rng = random.Random(SEED)
+    for run in Shell(root), Shell(root, served=True):
+        for count in 1, 2, 3, 6:
+            run(f"produce hashed{count} -K: --partitions {count}", text=keys(0, 100))
+            dump(run, f"hashed{count}", f"dump{count}")
+        for n, way in enumerate(("", "", "", "--resume s3", "--resume s4 --transaction", "--exec cat --batch 50",
+                                 "--resume s6 --jq .")):
+            before, after = rng.sample((1, 2, 3, 6), 2)
+            if rng.random() < 0.5:
+                run(f"topics create t{n} -p {after}")
+                run(f"produce t{n} dump{before} -J {way}")
+            else:
+                run(f"produce t{n} dump{before} -J {way} --partitions {after}")
+            equal((SEED, way, before, after, places(run, f"t{n}") ^ places(run, f"hashed{after}")),
+                  (SEED, way, before, after, set()))
+
+
+def test_dumps_that_keep_their_partitions(root):
+    run = Shell(root)
+    run("produce grown -K: --partitions 2", text=keys(0, 100))
+    dump(run, "grown", "dump")
+    wanted = places(run, "grown")
+    run("topics alter grown -p 4 -q")
+    run("produce grown dump -J")
+    equal(places(run, "grown"), wanted)
+    run("produce crc -K: --partitions 2 --partitioner crc32", text=keys(0, 100))
+    run("produce few -K: --partitions 2", text=keys(0, 9))
+    for topic in "crc", "few":
+        dump(run, topic, "dump")
+        run(f"produce {topic}2 dump -J --partitions 4")
+        equal(places(run, f"{topic}2"), places(run, topic))
+    run.append("chosen", "".join(f'{{"partition":0,"key":"k{n}","value":""}}\n' for n in range(20)))
+    run("produce chosen chosen -J --partitions 4")
+    equal(len(run("consume chosen -p 0")), 20)
+
+
+def test_keys_of_a_pipe_do_not_wrap(root):
+    run = Shell(root)
+    keyed, keyless = '{"partition":3,"key":"k","value":"v"}\n', '{"partition":3,"value":"v"}\n'
+    run("produce keyed -J --partitions 2", 5, keyed)
+    assert "--partitioner" in run.said, run.said
+    run("produce single -J", text=keyed)
+    run("produce keyless -J --partitions 2", text=keyless)
+    equal(run("consume single keyless -F '%t %p\\n'"), ["single 0", "keyless 1"])
+
+
+def test_a_begun_file_keeps_its_placement(root):
+    run = Shell(root)
+    run("produce wide -K: --partitions 4", text=keys(0, 100))
+    run("produce hashed -K: --partitions 3", text=keys(0, 100))
+    dump(run, "wide", "dump")
+    run("produce t dump -J --partitions 3 --resume state -c 5")
+    assert " by-key:0 " in (run.folder / "state").read_text()
+    run("produce t dump -J --partitions 3 --resume state")
+    equal(places(run, "t"), places(run, "hashed"))
 
 
 if __name__ == "__main__":
