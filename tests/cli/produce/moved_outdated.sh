@@ -35,6 +35,6 @@ kill "$server"
 finish "$server" 30
 
 # The directory has no replica of the transaction log.
-rm -r "$D"/__transaction_state-*
+rm -r "$D"/__transaction_state-* lost.state
 run spool produce lost healthy.log -d "$D" --resume lost.old
 expect_err_has 'stored a second time'

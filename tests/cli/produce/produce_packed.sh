@@ -73,12 +73,6 @@ spool produce values values.gz --input json --source-header
 run spool consume values -F '%h %v\n'
 expect_out 'spool.source=values.gz {"a":1}\n'
 
-spool topics create week -c retention.ms=604800000
-run spool produce week lines --timestamp 2020-01-01
-expect_status 0
-expect_err_has "topic 'week' has a retention of" 'retention.ms=-1'
-run spool produce week --value '{"at":"2020-01-01"}' --timestamp-from .at
-expect_err_has "topic 'week' has a retention of"
 run spool produce forever --value '{"at":"2020-01-01"}' --timestamp-from .at
 expect_ok
 

@@ -303,6 +303,9 @@ for program in '' --pipe=cat; do
 	loaded a f $program
 	cp -a . ../copy
 	cd ../copy
+	load f $program
+	expect_status 4
+	rm ../job/state
 	loaded 'a a' f $program
 	expect_err_has "copy/f' begins like" "job/f', but" 'storing all of it as a new file'
 	loaded 'a a' f $program

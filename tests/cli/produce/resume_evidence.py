@@ -277,7 +277,7 @@ def results_outlive_their_source(s):
     assert s.spool("consume", "old", "-g", "new", "--to", "new", *s.cluster).stderr == ""
     assert "retention.ms=7776000000" in s.spool("topics", "describe", "new", *s.cluster).stdout
     for command in (("consume", "old", "-g", "week", "--to"), ("replay", "old", "--to-topic")):
-        assert "topic 'week' has a retention of" in s.spool(*command, "week", *s.cluster).stderr
+        assert "topic 'week' would delete it" in s.spool(*command, "week", *s.cluster, status=5).stderr
 
 
 def run(test, client):

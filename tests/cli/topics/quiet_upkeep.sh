@@ -6,13 +6,18 @@ quietly() {
 	run spool topics "$@"
 	expect_ok
 }
-spool topics create aged -c retention.ms=1d
-seq 5 | spool produce aged --timestamp 3d 2>/dev/null
+add_expired() {
+	spool topics alter aged -c retention.ms=-1 -q
+	seq 5 | spool produce aged --timestamp 3d
+	spool topics alter aged -c retention.ms=1d -q
+}
+spool topics create aged
+add_expired
 quietly trim aged -o @30d -y
 quietly abort aged -y
 quietly compact aged
 expect_eq 0 "$(records aged)" 'records after retention'
-seq 5 | spool produce aged --timestamp 3d 2>/dev/null
+add_expired
 run spool topics compact aged -v
 expect_err_has 'deleted 5 records'
 

@@ -42,10 +42,8 @@ expect_eq $((first + 1)) "$(cat out)" 'the first record that is there'
 expect_err_has "lag-0: offsets 5 to $((first - 1)) were deleted; reading starts at $first"
 
 # By age: what is older than an hour goes with the next append, also where no segment is full.
-run spool topics create aged -c retention.ms=3600000
 echo old | spool produce aged --timestamp 2h
-echo older | spool produce aged --timestamp 3h
-expect_eq 'older' "$(spool consume aged)" 'the first one was expired when the second one came'
+run spool topics alter aged -c retention.ms=3600000
 echo new | spool produce aged
 expect_eq new "$(spool consume aged)" 'of all'
 
