@@ -135,6 +135,11 @@ Result<InputParser> InputParser::compile(std::string_view format,
   InputParser out;
   out.null_marker_ = null_marker;
   TRY_ASSIGN(out.ops_, compile_ops(format, 1, false));
+  const auto is_decimal_time = [](const Op& op) {
+    return op.target == Target::kTimestamp && op.number == NumberFormat::kAscii;
+  };
+  out.reads_seconds_ = std::ranges::any_of(out.ops_, is_decimal_time) &&
+                       std::ranges::count(out.ops_, 'o', &Op::verb) == 0;
   return out;
 }
 
@@ -220,7 +225,7 @@ Result<InputParser::Op> InputParser::compile_number(FormatToken token, Target ta
     const std::optional<std::int64_t> n = is_length ? constant(token.text) : std::nullopt;
     if ((!number && !n) || !token.argument.empty()) {
       const std::string_view hint =
-          target == Target::kTimestamp ? "; timestamps are read as milliseconds only" : "";
+          target == Target::kTimestamp ? "; timestamps are read as numbers only" : "";
       return format_error(
           token, fmt::format("unknown modifier {} of %{} (expected {}{}{})", in_quotes(token.text),
                              token.verb, kNumberFormats, is_length ? ", N" : "", hint));
@@ -381,6 +386,8 @@ Result<InputStep> InputParser::next(std::string_view buffer, bool eof, ParsedRec
   if (!whole) return fail(whole.error());
   if (!*whole)
     return InputStep{InputStep::Kind::kNeedMore, 0, std::max(in.needed, buffer.size() + 1)};
+  if (out.timestamp && reads_seconds_ && looks_like_seconds(out.timestamp->value()))
+    out.timestamp = TimestampMs(out.timestamp->value() * 1000);
   return InputStep{InputStep::Kind::kRecord, in.at, 0};
 }
 

@@ -126,6 +126,8 @@ class InputParser {
 
   std::vector<Op> ops_;
   std::optional<std::string> null_marker_;
+  /// Ten digits of a timestamp are seconds. A format with %o reads a dump, which is exact.
+  bool reads_seconds_ = false;
   std::deque<std::string> decoded_;  ///< a deque: growing moves no string that is lent out
   std::size_t decoded_used_ = 0;
   std::size_t searched_from_ = SIZE_MAX;  ///< where the unfinished search for a delimiter began

@@ -18,6 +18,8 @@
 namespace spool {
 namespace {
 
+constexpr const char* kZoneNameHint = "use a name from the tzdata package, as in TZ=Asia/Singapore";
+
 struct ZoneAbbreviation {
   std::string_view name;
   int minutes;  ///< its customary offset, east of UTC
@@ -115,21 +117,26 @@ void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& repor
   saved.name = given;
 }
 
-void warn_of_unknown_zone(const Reporter& reporter) {
+void warn_of_posix_offset(const Reporter& reporter) {
   static std::atomic<bool> checked = false;
   if (checked || !reporter.shows(Level::kWarning) || checked.exchange(true)) return;
   const std::string_view name = zone_setting();
-  constexpr const char* kNameHint = "use a name from the tzdata package, as in TZ=Asia/Singapore";
   if (const std::int64_t east = local_offset_ms(TimestampMs(0));
       east != 0 && (name.starts_with("UTC") || name.starts_with("GMT")))
     reporter.warning(fmt::format("TZ={} is {} of UTC, because POSIX counts its offset westwards",
                                  in_quotes(name), east > 0 ? "east" : "west"),
-                     {kNameHint});
+                     {kZoneNameHint});
+}
+
+Result<void> check_local_zone() {
+  const std::string_view name = zone_setting();
   if (std::error_code ignored;
-      !needs_no_zone_file(name) && !std::filesystem::is_regular_file(zone_file(name), ignored))
-    reporter.warning(
-        "TZ=" + in_quotes(name) + " names no installed time zone, so local times are read as UTC",
-        {kNameHint});
+      needs_no_zone_file(name) || std::filesystem::is_regular_file(zone_file(name), ignored))
+    return {};
+  return fail(
+      Errc::kUsage,
+      fmt::format("cannot read a local time: TZ={} names no installed time zone", in_quotes(name)),
+      {kZoneNameHint});
 }
 
 std::int64_t local_offset_ms(TimestampMs at) {

@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/reporter.h"
+#include "base/result.h"
 #include "runtime/last_event_times.h"
 
 namespace spool {
@@ -16,9 +17,12 @@ namespace spool {
 /// zone. Otherwise TZ replaces that.
 void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter);
 
-/// Call it where a local time was read: the C library takes an unknown zone for UTC in silence, and
-/// UTC+8 for a zone in America. Only a process's first call does any work. Any thread.
-void warn_of_unknown_zone(const Reporter& reporter);
+/// Fails with Errc::kUsage if TZ is neither an installed zone nor a POSIX rule, which the C library
+/// would take for UTC in silence. Call it where a local time is read.
+[[nodiscard]] Result<void> check_local_zone();
+/// Warns if TZ is a rule such as UTC+8, which is a zone in America. Call it where a local time was
+/// read. Only a process's first call does any work. Any thread.
+void warn_of_posix_offset(const Reporter& reporter);
 
 /// East of UTC.
 [[nodiscard]] std::int64_t local_offset_ms(TimestampMs at);

@@ -12,6 +12,11 @@
 
 namespace spool {
 
+/// Returns whether a timestamp in the input has ten digits. As milliseconds, it would be in 1970.
+[[nodiscard]] constexpr bool looks_like_seconds(std::int64_t timestamp) {
+  return timestamp >= 1'000'000'000 && timestamp < 10'000'000'000;
+}
+
 /// What a record holds, without what the format adds to it.
 inline std::size_t content_bytes(const std::optional<std::string_view>& key,
                                  const std::optional<std::string_view>& value,

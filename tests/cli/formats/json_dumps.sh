@@ -81,7 +81,7 @@ for field in Value value_size payload_error; do
 done
 load '{"Key":"k","value":"\\ufffd"}\n{"value":"\\ufffd","offset":1,"ts":1768435200}'
 expect_status 0
-expect_err_has "'Key' is ignored" U+FFFD 'line 2: timestamp 1768435200 is read as milliseconds'
+expect_err_has "'Key' is ignored" U+FFFD
 
 for file in kcat.conf in; do
 	run spool consume t1 -g work -F "$file"

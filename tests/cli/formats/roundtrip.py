@@ -19,12 +19,12 @@ TIMES = (0, 1, 999, 1_700_000_000_000, 253_402_300_799_999, 1 << 53, (1 << 53) +
          (1 << 63) - 1)
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 FORMATS = (
-    ("%p %T %K:%k %V:%v %H;%h{%K:%k=%V:%v,}\n", ()),
+    ("%o %p %T %K:%k %V:%v %H;%h{%K:%k=%V:%v,}\n", ()),
     ("%p{big32}%T{big64}%K{big32}%k%V{big32}%v%H{big32}%h{%K{big32}%k%V{big32}%v}", ()),
     ("%p{byte}%T{little64}%K{little32}%k%R%v%H{little16}%h{%K{big16}%k%V{little64}%v}", ()),
     ("%p{hex8} %T{hex64} %K{hex64}%k%V{hex}|%v %H{hex16}%h{%K{hex32}%k%V{hex64}%v}", ()),
-    ("%p,%T,%k{base64},%v{hex},%H,%h{%k{hex}=%v{base64};}\n", ("--null-marker", "-")),
-    ("%v{base64raw}\t%k{hex}\t%T\t%p\t%H\t%h{%v{hex} %k{base64raw}\t}\n", ("--null-marker", "-")),
+    ("%p,%o,%T,%k{base64},%v{hex},%H,%h{%k{hex}=%v{base64};}\n", ("--null-marker", "-")),
+    ("%v{base64raw}\t%k{hex}\t%T\t%o\t%p\t%H\t%h{%v{hex} %k{base64raw}\t}\n", ("--null-marker", "-")),
 )
 
 
@@ -88,8 +88,8 @@ def line_of(rng, record):
     fields = [("partition", partition), ("timestamp", time), ("key", to_json(rng, key)),
               ("value", to_json(rng, value)),
               ("headers", [[n.decode(), to_json(rng, v)] for n, v in headers])]
-    if time >= 10**15:
-        fields.append(("offset", 0))  # outside a dump these would be microseconds or nanoseconds
+    if time >= 10**15 or len(str(time)) == 10:
+        fields.append(("offset", 0))  # outside a dump these would be another unit
     if rng.random() < 0.5:
         rng.shuffle(fields)
     text = json.dumps(dict(fields), ensure_ascii=rng.random() < 0.5)
@@ -108,9 +108,7 @@ class Directory:
     def run(self, *argv, data=b""):
         done = subprocess.run([self.spool, *argv], input=data, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, env=self.environ, timeout=100)
-        # A random timestamp may look like seconds.
-        said = [line for line in done.stderr.splitlines()
-                if b"is read as milliseconds" not in line and not line.startswith(b"hint: ")]
+        said = [line for line in done.stderr.splitlines() if not line.startswith(b"hint: ")]
         if done.returncode != 0 or said:
             raise Failure(f"status {done.returncode} of spool {' '.join(map(repr, argv))}: "
                           f"{done.stderr[:500]!r}")

@@ -49,9 +49,9 @@ def test_years_zones_and_mistakes(root):
         assert "keyless" in run.said, run.said
     for given in "%T", "%F %T %:", "%F %I:%M", "%F %H:%m", "%F %", "":
         run(f"produce bad --timestamp-format '{given}'", 2)
-    for zone, warns in ("CEST", False), ("POST", False), ("PDT", True):
-        run("produce zones --timestamp-format auto", text=f"2025-07-04 10:00:00 {zone}")
-        equal("set TZ" in run.said, warns)
+    for zone, status in ("CEST", 0), ("POST", 0), ("PDT", 5), ("Asia/Tokyo", 5):
+        run("produce zones --timestamp-format auto", status, f"2025-07-04 10:00:00 {zone}")
+        equal("set TZ" in run.said, status == 5)
     run.append("other.log", "04.03.2026 10:00:00\n")
     run("produce mixed app.log other.log --timestamp-format auto")
     assert "no time in 'other.log'" in run.said, run.said
@@ -78,6 +78,20 @@ def test_lines_inherit_across_runs_and_rotations(root):
                     f"--config-topic retention.ms=-1 {more}")
             want = [f"{line} {line[-13:]}" for line in written if "grep" not in more or "at" in line]
             equal((SEED, more, sorted(run(f"consume t{n} -F '%v %T\\n'"))), (SEED, more, sorted(want)))
+
+
+def test_units_and_shapes(root):
+    run = Shell(root)
+    for options, text, wanted in (
+            ("-J", '{"value":"x","timestamp":1772618405}', 1772618405000),
+            ("-J", '{"value":"x","offset":0,"timestamp":1772618405}', 1772618405),
+            ("-F '%T %v\\n'", "1772618405 x\n", 1772618405000),
+            ("-F '%o %T %v\\n'", "0 1772618405 x\n", 1772618405),
+            ("--timestamp-from .", '"Wed, 04 Mar 2026 10:00:05 GMT"', 1772618405000),
+            ("--timestamp-from .", '"04/Mar/2026:11:00:05 +0100"', 1772618405000)):
+        equal((text, run(f"produce t --report=%T {options}", text=text)), (text, [str(wanted)]))
+    for field in "03/04/2026 10:00:05", "2026-03-04 10:00:05 PST", "since 2026-03-04 10:00:05":
+        run("produce t --timestamp-from .", 5, f'"{field}"')
 
 
 def test_fields(root):

@@ -133,7 +133,7 @@ def test_names_of_zones(root):
     run = Shell(root)
     for zone, name, says in ("<+08>-8", "SGT", ""), ("<+07>-7", "SGT", "not the local"), ("UTC+8", "", "west of UTC"):
         os.environ["TZ"] = zone
-        run("produce t --timestamp-format auto", text=f"2026-03-04 10:00:05 {name} up\n")
+        run("produce t --timestamp-format auto", 5 if "local" in says else 0, f"2026-03-04 10:00:05 {name} up\n")
         assert says in run.said and bool(says) == bool(run.said), (zone, run.said)
 
 
