@@ -25,6 +25,7 @@ class Model:
         self.moves = []  # each maps a partition to its old and its listed new offset
         self.numbers = []
         self.point = None
+        self.left = {}  # where the move of the undo point has left its partitions
         self.grow()
 
     def grow(self):
@@ -44,7 +45,7 @@ class Model:
         if old == new:
             return
         if point:
-            self.point = old
+            self.point, self.left = old, dict(new)
         if recorded:
             self.moves.append({p: (old[p], None if killed else new[p]) for p in new})
         self.offsets = {p: offset for p, offset in (self.offsets | new).items() if offset is not None}
@@ -108,15 +109,25 @@ class Model:
             self.run(f"groups delete-offsets g -t t:{p}")
             self.move({p: None}, point=True)
 
+    def has_moved_on(self, partitions):
+        return any(p in self.left and self.left[p] != self.offsets.get(p) for p in partitions)
+
     def undo(self):
+        if self.has_moved_on(self.left):
+            self.run("reset-offsets -g g --undo -y", status=4)
+            return
         self.run("reset-offsets -g g --undo -y", status=0 if self.point else 3)
         self.move(self.point or {}, point=True)
 
     def undo_part(self):
         if self.point:
             p = self.rng.choice(sorted(self.point))
-            self.run(f"reset-offsets -g g -t t:{p} --undo -y")
-            self.move({p: self.point[p]}, point=len(self.point) == 1)
+            is_refused = self.has_moved_on([p])
+            self.run(f"reset-offsets -g g -t t:{p} --undo -y", status=4 if is_refused else 0)
+            if not is_refused:
+                if p in self.left:
+                    self.left[p] = self.point[p]
+                self.move({p: self.point[p]}, point=len(self.point) == 1)
 
     def undo_number(self):
         if self.moves:

@@ -223,6 +223,9 @@ start spool consume again -f -g kept -p 0 >shown
 eventually 20 lines shown 27
 run spool reset-offsets -g kept -t again --to-earliest -y --force
 expect_status 4
-run spool reset-offsets -g kept --undo --format csv
+run spool reset-offsets -g kept --undo
+expect_status 4
+expect_err_has 'since move 2 left again-0 at offset 3'
+run spool reset-offsets -g kept --undo=2 --format csv
 expect_err_has 'active members'
 expect_eq 7 "$(sed -n 's/^kept,again,0,[0-9]*,\([0-9]*\),.*/\1/p' out)" 'what --undo offers'

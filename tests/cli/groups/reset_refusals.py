@@ -14,8 +14,11 @@ def both(root):
     return Shell(root), Shell(root, served=True)
 
 
-def offsets(run, group="g"):
-    return [int(row.split(",")[2]) for row in run(f"groups export {group}")]
+def offsets(run):
+    said = run.said
+    rows = run("groups export g")
+    run.said = said
+    return [int(row.split(",")[2]) for row in rows]
 
 
 def follow_hint(run, words, more=""):

@@ -52,7 +52,9 @@ scenarios() {
 	on consume t -g "$g" -o start -c 1 >/dev/null
 	on consume t -g "$g" -c 1 >/dev/null
 	expect_eq 't,0,3 ' "$(offsets "$g")"
-	undo "$g" 't,0,9 ' 'an ignored -o'
+	run on reset-offsets -g "$g" --undo -y
+	expect_status 4
+	expect_err_has 'left t-0 at offset 1; it is now at offset 3'
 	on groups delete "$g" -q
 	on consume t -g "$g" --from 7 --exec true
 	undo "$g" '' 'consume --from'

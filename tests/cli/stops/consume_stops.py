@@ -92,10 +92,10 @@ def counts():
 def state_after_rewind():
     clicks()
     run(COUNT)
-    run("spool reset-offsets -g g -t in:0 --shift-by -3 --execute").follow("afresh")
+    stops("spool reset-offsets -g g -t in:0 --shift-by -3 --execute").follow("afresh")
     run(COUNT)
     assert counts() == ["5", "5"]
-    undo = run("spool reset-offsets -g g -t in --shift-by -3 --execute").option("--undo")
+    undo = run("echo in,0,2 | spool reset-offsets -g g --from-file - --execute").option("--undo")
     run(f"spool reset-offsets -g g {undo} --execute && {COUNT}")
     assert counts() == ["5", "5"]
 
