@@ -54,7 +54,7 @@ expect_status 0
 expect_err_has 'no group to wait for'
 for limit in --max-lag=0 --max-lag-time=1s; do
 	run spool groups describe --regex 'hlaf.*' "$limit"
-	expect_status 0
+	expect_status 1
 	expect_err_has 'no group to check'
 done
 for wait in '' --until-caught-up; do

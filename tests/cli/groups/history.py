@@ -162,10 +162,9 @@ def test_a_group_that_has_moved_on(root):
         assert "groups history" not in run.said, run.said
         run("consume t -g g -c 2")
         equal(run.said, "")
-        run("reset-offsets -g g --undo")
+        run("reset-offsets -g g --undo", 4)
         assert "groups history g" in run.said and "moved on since move 1" in run.said, run.said
-        run("reset-offsets -g g --undo -q")
-        equal(hinted(run, "reset-offsets"), "reset-offsets -g g --undo=2")
+        equal(re.findall(r"--undo=\d+", run.said), ["--undo=1", "--undo=2"])
         run("reset-offsets -g g --undo=2")
         assert "moved on" not in run.said, run.said
         assert "has moved on since" in run("reset-offsets -g g --undo=1")[1]

@@ -75,6 +75,7 @@ def test_a_stage_with_state_is_not_rewound(root):
         follow_hint(run, "afresh")
         equal((offsets(run), run("topics list")), ([0], ["out", "t"]))
         run(stage)
+        run("topics alter state -c cleanup.policy=compact,delete")
         run("topics trim state -o end -y")
         run("reset-offsets -g g -t t --to-earliest -y")
 

@@ -155,6 +155,8 @@ move again 1 again
 on topics delete again -y
 seq 8 | on produce again
 run on reset-offsets -g again --undo
+expect_status 4
+run on reset-offsets -g again --undo=4
 grep -q 'may have been recreated' out
 unset SPOOL_NATIVE_CLIENT
 
