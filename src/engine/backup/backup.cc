@@ -335,7 +335,7 @@ void BackupUpdate::note_lost_configs(const TopicInfo& topic) {
   for (const auto& [name, value] : saved->second.config.values())
     command += " -c " + shell_word(name + '=' + value);
   if (!saved->second.config.is_set("retention.ms")) command += " --delete-config retention.ms";
-  const std::string remedy = "to set them again, run: " + spool_command(command);
+  const std::string remedy = "to set them again, run: " + spool_command(command + " -y");
   if (std::ranges::any_of(snapshot_.omitted, shows_repair)) {
     note_loss(saved->second, "has lost its configs in the source", remedy);
   } else if (!lost_topics_.contains(topic.name)) {

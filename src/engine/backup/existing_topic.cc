@@ -309,7 +309,7 @@ std::vector<Diagnostic> describe_saved_records(const TopicInfo& saved, Store& ta
                    fmt::format("topic '{}' has fewer partitions in the backup than '{}' has",
                                saved.name, newer->name),
                    {"to add them again, run: " +
-                    spool_command(fmt::format("topics alter {} -p {}", saved.name,
+                    spool_command(fmt::format("topics alter {} -p {} -y", saved.name,
                                               newer->partitions.size()))}});
   out.push_back(
       {Level::kWarning,
