@@ -37,7 +37,7 @@ struct Item {
 };
 
 /// Findings of one partition, with what they belong to.
-struct Outcome {
+struct Verified {
   std::string topic;
   std::int64_t partition = -1;
   std::vector<Finding> findings;
@@ -96,7 +96,7 @@ class Checks final : public Helpers {
       t.join();
   }
 
-  [[nodiscard]] std::vector<Outcome>& outcomes() { return outcomes_; }
+  [[nodiscard]] std::vector<Verified>& outcomes() { return outcomes_; }
   [[nodiscard]] std::int64_t bytes() const { return progress_.bytes; }
   [[nodiscard]] std::int64_t batches() const { return batches_; }
   [[nodiscard]] std::int64_t records() const { return records_; }
@@ -193,7 +193,7 @@ class Checks final : public Helpers {
   Store& store_;
   const DirectoryCheck& directory_;
   const std::vector<Item> items_;
-  std::vector<Outcome> outcomes_;  ///< each is written by one thread
+  std::vector<Verified> outcomes_;  ///< each is written by one thread
   VerifyProgress progress_;
   std::atomic<std::int64_t> batches_{0};
   std::atomic<std::int64_t> records_{0};
@@ -239,12 +239,12 @@ std::int64_t bytes_to_read(Store& store, const std::vector<Item>& items) {
   return sum;
 }
 
-int print_findings(const std::vector<Outcome>& outcomes, TableFormat format) {
+int print_findings(const std::vector<Verified>& outcomes, TableFormat format) {
   Table all{
       {"kind", "topic", "partition", "file", "position", "first_offset", "last_offset", "what"},
       {}};
   Table text{{"KIND", "FILE", "BYTE", "OFFSETS", "WHAT"}, {}};
-  for (const Outcome& o : outcomes)
+  for (const Verified& o : outcomes)
     for (const Finding& f : o.findings) {
       all.rows.push_back({kind_text(f.kind), o.topic, o.partition, f.file, f.position,
                           f.first.value(), f.last.value(), f.what});
@@ -313,9 +313,9 @@ int topics_verify(const TopicsCall& call) {
   progress.clear();
 
   std::int64_t damaged = 0;
-  std::vector<Outcome>& outcomes = checks.outcomes();
-  outcomes.insert(outcomes.begin(), Outcome{"", -1, directory.findings(), std::nullopt});
-  for (const Outcome& o : outcomes) {
+  std::vector<Verified>& outcomes = checks.outcomes();
+  outcomes.insert(outcomes.begin(), Verified{"", -1, directory.findings(), std::nullopt});
+  for (const Verified& o : outcomes) {
     if (o.error) result = std::max(result, report_error(*o.error));
     damaged += std::count_if(o.findings.begin(), o.findings.end(),
                              [](const Finding& f) { return f.damage(); });
