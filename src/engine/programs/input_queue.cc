@@ -1,6 +1,7 @@
 #include "engine/programs/input_queue.h"
 
 #include <algorithm>
+#include <queue>
 
 #include "base/check.h"
 #include "format/byte_scan.h"
@@ -200,15 +201,39 @@ bool InputQueue::deliver_lines(Runner& runner, int id, const Entry& entry) {
   return true;
 }
 
+bool InputQueue::deliver_next(Runner& runner, int id) {
+  const Entry entry((*this)[id], (*this)[id].cursor);
+  return entry.head.topic == Entry::kLines ? deliver_lines(runner, id, entry)
+                                           : deliver_record(runner, id, entry);
+}
+
+/// Delivers the partition whose next record is the oldest, again and again. If the records were
+/// added by such a merge, this restores their order, also after a rewind.
+bool InputQueue::deliver_merged(Runner& runner) {
+  using Head = std::pair<std::int64_t, int>;  // the next timestamp, and the partition's id
+  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
+  const auto add_head = [&](int id) {
+    if (const Partition& p = (*this)[id]; p.cursor < p.entries.size())
+      heads.emplace(Entry(p, p.cursor).head.timestamp, id);
+  };
+  for (int id = 0; id < std::ssize(partitions); ++id)
+    add_head(id);
+  while (!heads.empty() && runner.accepts(heads.top().second)) {
+    const int id = heads.top().second;
+    heads.pop();
+    if (!deliver_next(runner, id)) return false;
+    add_head(id);
+  }
+  return true;
+}
+
 bool InputQueue::deliver(Runner& runner, bool expects_more) {
+  const bool merges = partitions.size() > 1 && !rules_.options.exec;
+  if (merges && !deliver_merged(runner)) return false;
   for (int id = 0; id < std::ssize(partitions); ++id) {
     Partition& p = (*this)[id];
-    while (p.cursor < p.entries.size() && runner.accepts(id) && !awaits_earlier_file()) {
-      const Entry entry(p, p.cursor);
-      if (!(entry.head.topic == Entry::kLines ? deliver_lines(runner, id, entry)
-                                              : deliver_record(runner, id, entry)))
-        return false;
-    }
+    while (!merges && p.cursor < p.entries.size() && runner.accepts(id) && !awaits_earlier_file())
+      if (!deliver_next(runner, id)) return false;
     if (separated_end_ && p.cursor < p.entries.size()) p.caught_up = awaits_earlier_file();
     if (p.cursor == p.entries.size() && !expects_more) p.caught_up = true;
   }

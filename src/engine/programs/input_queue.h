@@ -115,7 +115,8 @@ class InputQueue final : public ProgramInput {
   void send_directly(Runner& runner, const InputLines& lines, const InputSource& source);
   /// Gives the runner as many queued records as it accepts. Returns false if the runner has failed
   /// and wants no more. `expects_more` says that further records are about to be added. The runner
-  /// may then wait to fill a batch, even if the queue runs empty.
+  /// may then wait to fill a batch, even if the queue runs empty. An external program gets one
+  /// partition after the other, and any other runner gets them in timestamp order.
   [[nodiscard]] bool deliver(Runner& runner, bool expects_more);
   /// Returns whether deliver() would hand over a record now.
   [[nodiscard]] bool can_deliver(const Runner& runner) const;
@@ -178,6 +179,8 @@ class InputQueue final : public ProgramInput {
   /// Returns whether separate_files() keeps the next record waiting for the previous file's commit.
   [[nodiscard]] bool awaits_earlier_file() const;
   void move_cursor(Partition& partition, std::size_t cursor);
+  [[nodiscard]] bool deliver_next(Runner& runner, int id);
+  [[nodiscard]] bool deliver_merged(Runner& runner);
   [[nodiscard]] bool deliver_record(Runner& runner, int id, const Entry& entry);
   [[nodiscard]] bool deliver_lines(Runner& runner, int id, const Entry& entry);
 
