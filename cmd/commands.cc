@@ -15,7 +15,7 @@
 #include "endpoint/complete.h"
 #include "endpoint/endpoint.h"
 #include "endpoint/named_job.h"
-#include "reader/storing.h"
+#include "reader/variable_args.h"
 #include "runtime/child.h"
 #include "runtime/job_guard.h"
 #include "version.h"

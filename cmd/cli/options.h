@@ -131,6 +131,10 @@ struct OptionWord {
 
 /// Errc::kUsage when more than one of these were given.
 [[nodiscard]] Result<void> exclusive(const Args& args, OptionNames names);
+/// Reads the file that an option names, once and in order, so that it may be a pipe. Errc::kUsage.
+[[nodiscard]] Result<std::string> read_option_file(std::string_view option, const std::string& path,
+                                                   std::size_t mebibytes_max);
+
 /// Errc::kUsage for a declared conflict, or if an option lacks one that it needs.
 [[nodiscard]] Result<void> check_combination(const CommandDef& command, const Args& args);
 

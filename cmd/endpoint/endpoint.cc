@@ -58,7 +58,8 @@ Result<void> read_settings_file(const std::optional<std::string>& given,
 }
 
 bool names_schema(const Args& args) {
-  return args.has("key-schema") || args.has("value-schema") || args.has("to-value-schema");
+  return args.has("key-schema") || args.has("value-schema") || args.has("to-value-schema") ||
+         args.has("lookup");
 }
 
 Result<NativeClient> read_native_client() {

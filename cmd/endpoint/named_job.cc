@@ -157,7 +157,8 @@ JobDescription reading_job(const ConsumeOptions& options) {
                      .targets = {group.other_outputs.begin(), group.other_outputs.end()},
                      .dead_letter_topic = group.dead_letter};
   if (options.include) out.sources.push_back(fmt::format("(topics like {})", *options.include));
-  if (group.to) out.targets.push_back(*group.to);
+  out.targets.insert(out.targets.end(), group.to_patterns.begin(), group.to_patterns.end());
+  if (group.to && !group.to_patterns.contains(*group.to)) out.targets.push_back(*group.to);
   return out;
 }
 

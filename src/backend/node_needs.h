@@ -11,7 +11,7 @@ namespace spool {
 struct ResumeOptions;
 
 struct NodeNeeds {
-  std::set<std::string> written = {};
+  std::set<std::string> written = {};  ///< topics, and patterns of --to
   std::set<std::string> read = {};
   bool writes_any = false;  ///< topic, so that all count
   bool reads_any = false;

@@ -24,6 +24,8 @@ struct ConfluentFrame {
 
   /// nullopt for a GUID.
   [[nodiscard]] std::optional<std::uint32_t> number() const;
+  /// Whether a registry may have given out the id. Other binary data can start like a frame too.
+  [[nodiscard]] bool has_plausible_id() const { return number() > 0U && number() < 1U << 24; }
   /// The id in decimal, or the GUID in its usual form.
   [[nodiscard]] std::string name() const;
 };

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 #include <sched.h>
 #include <string>
 
 #include "runtime/child.h"
+#include "runtime/process_limits.h"
 
 namespace spool {
 
@@ -14,39 +14,14 @@ namespace {
 
 constexpr std::size_t kSizeMax = 8;  // each has its own memory for what it works on
 
-/// The lowest CPU quota of this process's cgroup and those above it, in whole cores.
-std::size_t quota_cores() {
-  std::size_t cores = kSizeMax;
-  std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);) {  // ID:CONTROLLERS:PATH
-    const bool v2 = line.starts_with("0::");
-    if (!v2 && line.find("cpu,") == std::string::npos && line.find("cpu:") == std::string::npos)
-      continue;
-    for (std::string path = line.substr(std::min(line.find('/'), line.size()));;
-         path.resize(path.rfind('/'))) {
-      std::int64_t quota = 0;  // "max" and -1 mean none
-      std::int64_t period = 0;
-      if (v2) {
-        std::ifstream("/sys/fs/cgroup" + path + "/cpu.max") >> quota >> period;
-      } else {
-        std::ifstream("/sys/fs/cgroup/cpu" + path + "/cpu.cfs_quota_us") >> quota;
-        std::ifstream("/sys/fs/cgroup/cpu" + path + "/cpu.cfs_period_us") >> period;
-      }
-      if (quota > 0 && period > 0)
-        cores = std::min(cores, static_cast<std::size_t>((quota + period - 1) / period));
-      if (path.empty()) break;
-    }
-  }
-  return cores;
-}
-
 std::size_t usable_cores() {
   // Tests need more threads than their machine has cores.
   if (const auto given = environment("SPOOL_TEST_CORES"))
     return std::strtoul(given->c_str(), nullptr, 10);
   cpu_set_t allowed;
-  if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return quota_cores();
-  return std::min(static_cast<std::size_t>(CPU_COUNT(&allowed)), quota_cores());
+  if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0)
+    return std::min(kSizeMax, quota_cores());
+  return std::min({static_cast<std::size_t>(CPU_COUNT(&allowed)), kSizeMax, quota_cores()});
 }
 
 }  // namespace

@@ -152,9 +152,7 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const EngineCont
   out.resumable = options.group.commits();
   out.group = options.group.name;
   out.commits = options.group.name && options.group.commit != CommitRule::kNever;
-  out.written = options.group.other_outputs;
-  for (const auto& topic : {options.group.to, options.group.state, options.group.dead_letter})
-    if (topic) out.written.insert(*topic);
+  out.written = options.group.written();
   // A preview of a group's next records must not take partitions from its members.
   const bool only_looks = out.group && !out.commits && !out.follow && !options.group.offsets_file;
   out.static_assignment = options.partitions || only_looks;

@@ -454,7 +454,8 @@ std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) 
   auto out = follow(false);
   // The fallback must not decide a condition or a topic, unless the key needs it anyway.
   if (std::ranges::none_of(out, &TombstoneResult::has_unknown_key)) return out;
-  return follow(true);
+  // Nor may it stand in for a row that has been deleted since the record got its key.
+  return run.tombstone_lacks_row ? out : follow(true);
 }
 
 bool may_be_true(Run& run, const Program& program) {

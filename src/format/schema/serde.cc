@@ -119,7 +119,8 @@ class FileSerde final : public Serde {
   Result<> decode(std::string_view topic, std::span<const HeaderView> headers,
                   std::string_view data, std::string& out) override {
     const auto frame = confluent_frame(choice_.header_in(headers), data);
-    if (!frame || !local_.framed || !(frame->header_rest || choice_.id || plausible(*frame))) {
+    if (!frame || !local_.framed ||
+        !(frame->header_rest || choice_.id || frame->has_plausible_id())) {
       auto done = local_.plain->decode(data, out);
       if (!done) done.error().context += foreign_framing_note(data);
       return done;
@@ -187,10 +188,6 @@ class FileSerde final : public Serde {
   }
 
  private:
-  static bool plausible(const ConfluentFrame& frame) {
-    return frame.number() > 0U && frame.number() < 1U << 24;
-  }
-
   /// Lets the Avro file take the frame's id if it `decodes` the record, unless it has another id.
   Result<> check_id(const ConfluentFrame& frame, bool decodes) {
     const std::string own = ids_->id_of(choice_.ids_entry, frame.name(), decodes);
@@ -527,6 +524,13 @@ Result<Serdes> open_serdes(const SerdeOptions& options, const Reporter& reporter
   TRY_ASSIGN(out.key, open_serde(options, key, options.key_schema, client));
   TRY_ASSIGN(out.value, open_serde(options, value, options.value_schema, client));
   return out;
+}
+
+Result<Serdes> open_registry_serdes(SerdeOptions options, const Reporter& reporter) {
+  TRY_ASSIGN(const auto config, registry::read_config(options.registry_url, options.properties));
+  if (config.servers.empty()) return Serdes();
+  options.key_schema = options.value_schema = "registry";
+  return open_serdes(options, reporter);
 }
 
 }  // namespace spool::schema

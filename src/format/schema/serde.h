@@ -68,4 +68,8 @@ struct Serdes {
 /// Validates the options and reads the schema files. Does not contact the registry.
 [[nodiscard]] Result<Serdes> open_serdes(const SerdeOptions& options, const Reporter& reporter);
 
+/// Opens decoders for keys and values in the registry's framing, whatever schemas the options name.
+/// Both are null if no registry is configured.
+[[nodiscard]] Result<Serdes> open_registry_serdes(SerdeOptions options, const Reporter& reporter);
+
 }  // namespace spool::schema
