@@ -148,6 +148,7 @@ class ReplayCommand {
   };
   Result<void> follow_leaders();
   Result<void> open(Source& source);
+  Result<void> discover(Source& source) const;
   Result<void> discover_readable(Source& source) const;
   Result<std::unique_ptr<Backend>> open_destination(const SourceTopics& source);
   Result<void> pin_ranges(const SourceTopics& ends);
@@ -276,7 +277,6 @@ Result<void> ReplayCommand::open(Source& source) {
     if (source.ends.outdated) return {};
     TRY_ASSIGN(const auto id, source.consumer->subscribe(topic, partitions));
     if (from_.cluster) topic.id = id;
-    if (options_.to_target()) TRY(source.consumer->load_config(topic));
     source.ends.topics.push_back(std::move(topic));
     return {};
   };
@@ -284,14 +284,19 @@ Result<void> ReplayCommand::open(Source& source) {
   source.ends = {source.backend.get(), source.consumer.get(),
                  &source.finder.emplace(*source.consumer, source.selection, found)};
   if (!options_.verbatim || options_.backlog || options_.read.follow || options_.read.retry)
-    return source.finder->discover();
+    return discover(source);
   return discover_readable(source);
+}
+
+Result<void> ReplayCommand::discover(Source& source) const {
+  TRY(source.finder->discover());
+  return options_.to_target() ? source.consumer->load_configs(source.ends.topics) : Result<void>();
 }
 
 /// For a verbatim copy, which leaves out the topics that it cannot open, unless that is all.
 Result<void> ReplayCommand::discover_readable(Source& source) const {
   SourceTopics& ends = source.ends;
-  if (options_.read.topics.size() == 1 && !options_.read.include) return source.finder->discover();
+  if (options_.read.topics.size() == 1 && !options_.read.include) return discover(source);
   const auto refuse = [&](const std::string& topic, const auto& result) -> Result<void> {
     if (!result && !concerns_one_topic(result.error())) return fail(result.error());
     if (!result) ends.refused.emplace(topic, result.error());
@@ -300,7 +305,7 @@ Result<void> ReplayCommand::discover_readable(Source& source) const {
   for (const std::string& name : options_.read.topics)
     TRY(refuse(name, source.consumer->find_topic(name)));
   std::erase_if(source.selection.topics, [&](const auto& t) { return ends.refused.contains(t); });
-  TRY(source.finder->discover());
+  TRY(discover(source));
   if (!from_.cluster)
     for (const TopicInfo& topic : ends.topics) {
       TRY_ASSIGN(const auto partitions, choose_partitions(topic, options_.read));

@@ -237,11 +237,12 @@ Result<int> topics_create(TopicsCall& call) {
   if (!opened && (!dry_run || opened.error().code != Errc::kNotFound)) return fail(opened.error());
   std::string created;
   PartitionDefault partition_default(console(), "--partitions");
-  for (const std::string& name : call.words) {
-    Result<void> made;
-    if (opened)
-      made = call.admin->create_topic(name, wanted.partitions.value_or(1),
-                                      static_cast<std::int32_t>(replicas), config, dry_run);
+  const auto outcomes =
+      opened ? call.admin->create_topics(call.words, wanted.partitions.value_or(1),
+                                         static_cast<std::int32_t>(replicas), config, dry_run)
+             : std::vector<Result<void>>(call.words.size());
+  for (std::size_t i = 0; const std::string& name : call.words) {
+    const Result<void>& made = outcomes[i++];
     if (made) {
       created += name + '\n';
       if (!wanted.partitions && !dry_run) partition_default.note_created(*call.backend, name);
@@ -283,10 +284,14 @@ Result<int> topics_alter(TopicsCall& call) {
     console().error("nothing was altered");
     return status::kFailure;
   }
-  for (RetentionChange& retention : plans) {
+  std::vector<TopicInfo> planned;
+  for (const RetentionChange& retention : plans)
+    planned.push_back(retention.topic());
+  const auto outcomes = alters ? call.admin->alter_topics(planned, change, dry_run)
+                               : std::vector<Result<TopicInfo>>(planned.begin(), planned.end());
+  for (std::size_t i = 0; RetentionChange & retention : plans) {
     const TopicInfo& topic = retention.topic();
-    const auto after =
-        alters ? call.admin->alter_topic(topic, change, dry_run) : Result<TopicInfo>(topic);
+    const Result<TopicInfo>& after = outcomes[i++];
     if (!after) {
       retention.report_deleted();
       call.failed(after.error());
@@ -343,11 +348,10 @@ Result<int> topics_delete(TopicsCall& call) {
       return status::kFailure;
     }
   }
-  for (const TopicInfo& topic : topics) {
-    const auto done = call.admin->delete_topic(topic, false);
-    if (!done && (done.error().code != Errc::kDeleted || !call.args.has("if-exists")))
-      call.failed(done.error());
-  }
+  if (!topics.empty())
+    for (const Result<void>& done : call.admin->delete_topics(topics))
+      if (!done && (done.error().code != Errc::kDeleted || !call.args.has("if-exists")))
+        call.failed(done.error());
   return call.status_after(found.size());
 }
 

@@ -608,7 +608,7 @@ Result<void> OffsetStore::remove(const std::string& name) {
   }
 }
 
-Result<void> OffsetStore::remove_topic(const std::string& topic) {
+Result<void> OffsetStore::remove_topics(const std::set<std::string>& topics) {
   {
     const std::lock_guard guard(mutex_);
     TRY_ASSIGN(const bool there, open_topic());
@@ -619,7 +619,7 @@ Result<void> OffsetStore::remove_topic(const std::string& topic) {
   }
   return remove_offsets([&](const std::string& name, const OffsetValue& value) {
     // Not what was committed for its successor meanwhile.
-    return name == topic && (value.topic_id.empty() || !id_of_ || is_stale(name, value));
+    return topics.contains(name) && (value.topic_id.empty() || !id_of_ || is_stale(name, value));
   });
 }
 

@@ -137,10 +137,10 @@ class OffsetStore {
   /// Removes all records of a group; durable on return.
   [[nodiscard]] Result<void> remove(const std::string& name);
 
-  /// Removes what all groups have committed of a topic that is deleted; durable on return. Needs
+  /// Removes what all groups have committed of topics that are deleted; durable on return. Needs
   /// byte `topics`. A commit() whose `still` asks whether the topic is there is either before it
   /// or refused.
-  [[nodiscard]] Result<void> remove_topic(const std::string& topic);
+  [[nodiscard]] Result<void> remove_topics(const std::set<std::string>& topics);
 
   /// The same for all topics that no longer exist; see identify_topics_by().
   [[nodiscard]] Result<void> remove_deleted_topics();

@@ -131,13 +131,14 @@ Result<void> set_checkpoint(const LogEnv& env, const char* name, const std::stri
   return replace_file(env.fs, path, format_checkpoint(entries), env.file_mode, Durability::kNamed);
 }
 
-Result<void> forget_topic(const LogEnv& env, const std::string& topic) {
+Result<void> forget_topics(const LogEnv& env, const std::set<std::string>& topics) {
   for (const char* name : kCheckpoints) {
     const std::string path = join_path(env.root, name);
     TRY_ASSIGN(Checkpoint checkpoint, read_checkpoint(env.fs, path));
     auto& entries = checkpoint.entries;
-    const auto gone = std::remove_if(entries.begin(), entries.end(),
-                                     [&](const CheckpointEntry& e) { return e.topic == topic; });
+    const auto gone = std::remove_if(entries.begin(), entries.end(), [&](const CheckpointEntry& e) {
+      return topics.contains(e.topic);
+    });
     if (gone == entries.end()) continue;
     entries.erase(gone, entries.end());
     TRY(replace_file(env.fs, path, format_checkpoint(entries), env.file_mode, Durability::kNamed));

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,8 +70,8 @@ struct Checkpoint {
                                           const std::string& topic, PartitionId partition,
                                           std::optional<Offset> offset);
 
-/// Takes a topic out of every checkpoint of the directory, so that a later one of that name does
+/// Takes topics out of every checkpoint of the directory, so that a later one of such a name does
 /// not inherit them. Needs byte `topics`.
-[[nodiscard]] Result<void> forget_topic(const LogEnv& env, const std::string& topic);
+[[nodiscard]] Result<void> forget_topics(const LogEnv& env, const std::set<std::string>& topics);
 
 }  // namespace spool

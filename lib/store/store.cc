@@ -318,7 +318,36 @@ Error no_topic(const LogEnv& env, const std::string& name, const Catalogue& cata
   return {Errc::kNotFound, 0, what + nearest.question()};
 }
 
+Unexpected name_is_taken(const std::string& name, const std::string& other) {
+  if (other == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
+  return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
+                                         "names that differ only in '.' and '_'",
+                                         name, other));
+}
+
+/// Returns a name in the catalogue that has the first `fixed` characters of `name`, and after them
+/// differs from it only in '.' and '_'. It follows only the beginnings that some name has.
+std::optional<std::string> similar_name(const Catalogue& catalogue, std::string name,
+                                        std::size_t fixed) {
+  const std::size_t mark = name.find_first_of("._", fixed);
+  const std::string start = name.substr(0, mark);
+  const CataloguePlace place = find_entry(catalogue, start);
+  if (mark == name.npos) return place.found ? std::optional(name) : std::nullopt;
+  if (place.at == catalogue.topics.size() || !catalogue.topics[place.at].name.starts_with(start))
+    return std::nullopt;
+  for (const char c : {'.', '_'}) {
+    name[mark] = c;
+    if (auto found = similar_name(catalogue, name, mark + 1)) return found;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+Result<void> check_no_collision(const std::string& name, const Catalogue& catalogue) {
+  if (const auto other = similar_name(catalogue, name, 0)) return name_is_taken(name, *other);
+  return {};
+}
 
 Result<void> Store::check_new_name(const std::string& name, const Catalogue& catalogue) {
   TRY(check_creatable(name));
@@ -331,18 +360,10 @@ Result<void> Store::check_new_name(const std::string& name, const Catalogue& cat
     if (catalogue.topics.size() >= kManyTopics)
       foreign_names_until_ms_ = steady_ms() + kListingLastsMs;
   }
-  const auto check = [&](const std::string& other) -> Result<void> {
-    const auto blurred = [](char c) { return c == '.' ? '_' : c; };
-    if (!std::ranges::equal(name, other, {}, blurred, blurred)) return {};
-    if (other == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
-    return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
-                                           "names that differ only in '.' and '_'",
-                                           name, other));
-  };
-  for (const CatalogueEntry& e : catalogue.topics)
-    TRY(check(e.name));
+  TRY(check_no_collision(name, catalogue));
+  const auto blurred = [](char c) { return c == '.' ? '_' : c; };
   for (const std::string& other : *foreign)
-    TRY(check(other));
+    if (std::ranges::equal(name, other, {}, blurred, blurred)) return name_is_taken(name, other);
   return {};
 }
 

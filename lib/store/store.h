@@ -8,6 +8,8 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -47,6 +49,8 @@ struct TopicChange {
 
 /// 1 to 249 of [A-Za-z0-9._-], not "." or "..". Errc::kUsage otherwise.
 [[nodiscard]] Result<void> check_topic_name(std::string_view name);
+/// Errc::kExists if the catalogue has the name, or one that differs from it only in '.' and '_'.
+[[nodiscard]] Result<void> check_no_collision(const std::string& name, const Catalogue& catalogue);
 /// Whether a folder of this name is a partition: "TOPIC-N".
 [[nodiscard]] bool is_partition_folder(std::string_view name);
 /// Topics of brokers and clients themselves: __consumer_offsets and its like.
@@ -71,10 +75,10 @@ class Store {
     std::function<void(const std::string& partition, std::int64_t done, std::int64_t total)>
         checking = {};
     std::function<void(const LogEnv& env, const PartitionPlace& place)> compact_later = {};
-    /// Called with byte `topics` held when a topic of this name is gone, with its folders: forgets
-    /// what is kept of it elsewhere, such as offsets of groups. Called again by the next change of
-    /// the list of topics where it failed, or the process died in it.
-    std::function<Result<void>(Store& store, const std::string& topic)> on_deleted = {};
+    /// Called with byte `topics` held when the topics of these names are gone, with their folders:
+    /// forgets what is kept of them elsewhere, such as offsets of groups. Called again by the next
+    /// change of the list of topics where it failed, or the process died in it.
+    std::function<Result<void>(Store& store, const std::set<std::string>& topics)> on_deleted = {};
     SegmentSource* segment_source = nullptr;
   };
 
@@ -126,6 +130,19 @@ class Store {
   /// catalogue; another error with the topic gone but something of it left, which the next change
   /// of the catalogue removes.
   [[nodiscard]] Result<void> delete_topic(const TopicInfo& topic);
+
+  /// The outcome for each topic, or an error that has left all of them as they were.
+  template <class T>
+  using Outcomes = Result<std::vector<Result<T>>>;
+  // These three do the same for one or more topics, and write the catalogue once for all of them.
+  [[nodiscard]] Outcomes<TopicInfo> create_topics(std::span<const std::string> names,
+                                                  std::int32_t partitions,
+                                                  const TopicConfig& config);
+  [[nodiscard]] Outcomes<TopicInfo> alter_topics(std::span<const std::string> names,
+                                                 const TopicChange& change);
+  /// Unlike delete_topic(), it fails with Errc::kNoSpace instead of emptying a topic to make room.
+  [[nodiscard]] Outcomes<void> delete_topics(std::span<const TopicInfo> topics);
+
   /// A partition of our catalogue that other servers keep from now on: nobody finds its folder on
   /// return, durably so, and remove_dropped() removes it. False where there is none. Nobody here
   /// may have the partition open.
@@ -157,15 +174,21 @@ class Store {
   void add_metadata(TopicInfo& topic);
   [[nodiscard]] const MetadataImage* metadata();
 
-  [[nodiscard]] Result<bool> try_delete(const TopicInfo& topic);
+  [[nodiscard]] Outcomes<TopicInfo> add_entries(const std::vector<CatalogueEntry>& entries);
+  [[nodiscard]] Result<CatalogueEntry> altered_entry(const Catalogue& catalogue,
+                                                     const std::string& name,
+                                                     const TopicChange& change, bool dry_run);
   // For changes of the catalogue; all need byte `topics`.
   [[nodiscard]] Result<void> check_growth(const CatalogueEntry& entry, std::int32_t partitions);
-  [[nodiscard]] std::optional<Error> finish_leaving(Catalogue& catalogue, const std::string& name);
+  [[nodiscard]] Result<void> check_new_entry(const CatalogueEntry& entry,
+                                             const Catalogue& catalogue, const Catalogue& added,
+                                             const Error* leftover);
+  [[nodiscard]] std::map<std::string, Error> finish_leaving(Catalogue& catalogue);
 
   std::unique_ptr<DirLocks> locks_;
   LogEnv env_;
   bool shared_host_fs_ = false;
-  std::function<Result<void>(Store&, const std::string&)> on_deleted_;
+  std::function<Result<void>(Store&, const std::set<std::string>&)> on_deleted_;
   std::mutex metadata_mutex_;  ///< guards all below
   /// While many topics are created in a row, the directory is not listed again for each.
   std::vector<std::string> foreign_names_;

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <functional>
+#include <map>
 #include <set>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -72,21 +74,30 @@ Result<void> remove_folder(Fs& fs, const std::string& dir, bool is_link) {
   return is_link ? fs.unlink(dir) : fs.remove_dir(dir);
 }
 
-/// Removes the folders on their way out whose topic is `wanted`, also those that somebody who died
-/// has renamed. Their names begin with `prefix`.
-Result<void> remove_renamed(const LogEnv& env, std::string_view prefix,
+/// Returns the folders that are on their way out, by name. Somebody who died may have renamed them.
+Result<std::vector<DirEntry>> renamed_folders(const LogEnv& env) {
+  TRY_ASSIGN(auto entries, env.fs.list(env.root));
+  std::erase_if(entries,
+                [](const DirEntry& e) { return !e.is_dir || !e.name.ends_with(kDeleteSuffix); });
+  std::ranges::sort(entries, {}, &DirEntry::name);
+  return entries;
+}
+
+/// Removes those of the renamed folders whose names begin with `prefix`, and whose topic is
+/// `wanted`. The caller syncs the directory.
+Result<void> remove_renamed(const LogEnv& env, const std::vector<DirEntry>& renamed,
+                            const std::string& prefix,
                             const std::function<bool(const Uuid&)>& wanted) {
-  TRY_ASSIGN(const auto entries, env.fs.list(env.root));
-  for (const DirEntry& e : entries) {
-    if (!e.is_dir || !e.name.ends_with(kDeleteSuffix) || !e.name.starts_with(prefix)) continue;
-    const std::string dir = join_path(env.root, e.name);
+  for (auto e = std::ranges::lower_bound(renamed, prefix, {}, &DirEntry::name);
+       e != renamed.end() && e->name.starts_with(prefix); ++e) {
+    const std::string dir = join_path(env.root, e->name);
     TRY_ASSIGN(const auto id, read_topic_id(env.fs, dir));
     // Without an id only what has nothing in it.
     if (id ? !wanted(*id) : !env.fs.list(dir).value_or(std::vector<DirEntry>(1)).empty()) continue;
-    auto gone = remove_folder(env.fs, dir, e.is_link);
+    auto gone = remove_folder(env.fs, dir, e->is_link);
     if (!gone && gone.error().code != Errc::kNotFound) return gone;  // else somebody was faster
   }
-  return env.fs.sync_dir(env.root);
+  return {};
 }
 
 /// Where overlayfs has the folder from a lower layer it renames none. The file that says whose it
@@ -106,21 +117,40 @@ Result<void> put_away(const LogEnv& env, const std::string& topic, std::int32_t 
   return !gone && gone.error().sys_errno == EXDEV ? remove_in_place(env, dir) : gone;
 }
 
-/// Renames the topic's folders away, each under its append byte, and removes them. The bytes are
-/// taken where there is no folder too: somebody may be about to make it.
-Result<void> remove_topic_folders(const LogEnv& env, const LeavingTopic& topic) {
-  bool any = false;
+/// Renames the topic's folders away, each under its append byte. The bytes are taken where there is
+/// no folder too: somebody may be about to make it.
+Result<void> put_topic_away(const LogEnv& env, const LeavingTopic& topic) {
   for (std::int32_t p = 0; p < topic.partitions; ++p) {
     TRY_ASSIGN(const auto byte, env.locks.lock_append(topic.name, PartitionId(p)));
-    const std::string dir = partition_dir(env, topic.name, p);
-    TRY_ASSIGN(const bool mine, is_topics_folder(env, dir, topic.id));
-    if (!mine) continue;
-    TRY(put_away(env, topic.name, p));
-    any = true;
+    TRY_ASSIGN(const bool mine, is_topics_folder(env, partition_dir(env, topic.name, p), topic.id));
+    if (mine) TRY(put_away(env, topic.name, p));
   }
-  if (any) TRY(env.fs.sync_dir(env.root));
-  return remove_renamed(env, std::string_view(topic.name).substr(0, kFolderNameMax / 2),
-                        [&](const Uuid& id) { return id == topic.id; });
+  return {};
+}
+
+/// Gives a failure to each outcome that has none of its own.
+void share_failure(std::vector<Result<void>>& outcomes, const Result<void>& shared) {
+  for (Result<void>& outcome : outcomes)
+    if (outcome) outcome = shared;
+}
+
+/// Removes the folders of the topics, durably, and returns the outcome for each.
+std::vector<Result<void>> remove_topic_folders(const LogEnv& env,
+                                               std::span<const LeavingTopic> topics) {
+  std::vector<Result<void>> out;
+  for (const LeavingTopic& topic : topics)
+    out.push_back(put_topic_away(env, topic));
+  const auto remove_all = [&]() -> Result<void> {
+    TRY_ASSIGN(const auto renamed, renamed_folders(env));
+    if (!renamed.empty()) TRY(env.fs.sync_dir(env.root));
+    for (std::size_t i = 0; i < topics.size(); ++i)
+      if (out[i])
+        out[i] = remove_renamed(env, renamed, (topics[i].name + '-').substr(0, kFolderNameMax / 2),
+                                [&](const Uuid& id) { return id == topics[i].id; });
+    return env.fs.sync_dir(env.root);
+  };
+  share_failure(out, remove_all());
+  return out;
 }
 
 /// Indexes are hints: on a full disk those of a topic that is deleted make room for the catalogue
@@ -140,15 +170,17 @@ Result<void> drop_indexes(const LogEnv& env, const LeavingTopic& topic) {
 }
 
 Result<void> write_making_room(const LogEnv& env, const Catalogue& catalogue,
-                               const LeavingTopic& topic) {
+                               std::span<const LeavingTopic> topics) {
   const auto write = [&]() -> Result<void> {
-    TRY(note_tiered_deletion(env, topic));
+    for (const LeavingTopic& topic : topics)
+      TRY(note_tiered_deletion(env, topic));
     return write_catalogue(env.fs, env.root, catalogue, env.file_mode);
   };
   auto written = write();
   if (written || written.error().code != Errc::kNoSpace) return written;
   TRY(release_reserve(env));
-  TRY(drop_indexes(env, topic));
+  for (const LeavingTopic& topic : topics)
+    TRY(drop_indexes(env, topic));
   return write();
 }
 
@@ -212,14 +244,16 @@ Result<void> import_checkpoints(const LogEnv& env, const std::string& from,
   return {};
 }
 
-/// Removes the copies of resume files whose last target was this topic, and the commit counts of
-/// their jobs. A copy that stays, as that of another user may, is in no backup.
-void forget_jobs(const LogEnv& env, const Catalogue& catalogue, const std::string& topic) {
+/// Removes the copies of resume files whose last target was among these topics, and the commit
+/// counts of their jobs. A copy that stays, as that of another user may, is in no backup.
+void forget_jobs(const LogEnv& env, const Catalogue& catalogue,
+                 const std::set<std::string>& topics) {
+  const auto is_deleted = [&](const auto& target) { return topics.contains(target.first); };
   const auto exists = [&](const auto& target) { return find_entry(catalogue, target.first).found; };
   std::set<std::int64_t> ended;
   (void)remove_job_files_if(env, [&](const JobFileName& name, const JobFile& file) {
     const bool was_last =
-        file.targets.contains(topic) && std::ranges::none_of(file.targets, exists);
+        std::ranges::any_of(file.targets, is_deleted) && std::ranges::none_of(file.targets, exists);
     if (was_last) ended.insert(name.job);
     return was_last;
   });
@@ -227,6 +261,17 @@ void forget_jobs(const LogEnv& env, const Catalogue& catalogue, const std::strin
   for (const std::int64_t job : ended)
     if (!env.fs.stat(JobFileName{job}.path(env)) && !env.fs.stat(JobFileName{job, true}.path(env)))
       (void)remove_commit_count(env, job);
+}
+
+CatalogueEntry new_entry(const LogEnv& env, const std::string& name, const Uuid& id,
+                         std::int32_t partitions, const TopicConfig& config) {
+  return {name, id, partitions, env.clock.now(), !config.compacts(), config};
+}
+
+template <class T>
+Result<T> only_outcome(Store::Outcomes<T> outcomes) {
+  TRY(outcomes);
+  return std::move(outcomes->front());
 }
 
 Unexpected not_ours(const std::string& name, const char* what) {
@@ -247,21 +292,29 @@ Result<void> Store::refuse_brokers_topics(const std::string& name, const char* w
 }
 
 /// Tries to remove what deleted topics left behind; those for which it works are struck from the
-/// list. Why something of `name` is still there; of the others it was said when they were deleted.
-std::optional<Error> Store::finish_leaving(Catalogue& catalogue, const std::string& name) {
-  std::optional<Error> problem;
-  const auto done = [&](const LeavingTopic& topic) {
-    auto gone = remove_topic_folders(env_, topic);
-    const bool again = find_entry(catalogue, topic.name).found;
-    if (!again) forget_jobs(env_, catalogue, topic.name);
-    if (gone && !again) gone = forget_topic(env_, topic.name);
-    if (gone && !again && on_deleted_) gone = on_deleted_(*this, topic.name);
-    if (!gone && !problem && topic.name == name) problem = gone.error();
-    return gone.has_value();
-  };
-  catalogue.leaving.erase(std::remove_if(catalogue.leaving.begin(), catalogue.leaving.end(), done),
-                          catalogue.leaving.end());
-  return problem;
+/// list. Returns, by name, why something of the others is still there.
+std::map<std::string, Error> Store::finish_leaving(Catalogue& catalogue) {
+  if (catalogue.leaving.empty()) return {};
+  const std::vector<LeavingTopic> leaving = std::exchange(catalogue.leaving, {});
+  std::vector<Result<void>> outcomes = remove_topic_folders(env_, leaving);
+  std::set<std::string> unused;  // the names that no later topic has
+  std::set<std::string> gone;    // of those, the ones without folders
+  for (std::size_t i = 0; i < leaving.size(); ++i) {
+    if (find_entry(catalogue, leaving[i].name).found) continue;
+    unused.insert(leaving[i].name);
+    if (outcomes[i]) gone.insert(leaving[i].name);
+  }
+  if (!unused.empty()) forget_jobs(env_, catalogue, unused);
+  auto forgotten = gone.empty() ? Result<void>() : forget_topics(env_, gone);
+  if (forgotten && !gone.empty() && on_deleted_) forgotten = on_deleted_(*this, gone);
+  std::map<std::string, Error> problems;
+  for (std::size_t i = 0; i < leaving.size(); ++i) {
+    if (outcomes[i] && gone.contains(leaving[i].name)) outcomes[i] = forgotten;
+    if (outcomes[i]) continue;
+    problems.emplace(leaving[i].name, outcomes[i].error());
+    catalogue.leaving.push_back(leaving[i]);
+  }
+  return problems;
 }
 
 Result<void> Store::may_create(const std::string& name) {
@@ -274,47 +327,75 @@ Result<void> Store::may_create(const std::string& name) {
 
 Result<TopicInfo> Store::create_topic(const std::string& name, std::int32_t partitions,
                                       const TopicConfig& config) {
+  return only_outcome(create_topics({&name, 1}, partitions, config));
+}
+
+Store::Outcomes<TopicInfo> Store::create_topics(std::span<const std::string> names,
+                                                std::int32_t partitions,
+                                                const TopicConfig& config) {
   TRY(config.validate());
   TRY(check_tier_change(env_, {}, config));
-  return adopt_topic(name, Uuid::random(), partitions, config);
+  std::vector<CatalogueEntry> entries;
+  for (const std::string& name : names)
+    entries.push_back(new_entry(env_, name, Uuid::random(), partitions, config));
+  return add_entries(entries);
 }
 
 Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
                                      std::int32_t partitions, const TopicConfig& config) {
-  TRY(check_topic_name(name));
-  if (partitions < 1 || partitions > kPartitionsMax)
-    return fail(Errc::kUsage, fmt::format("a topic must have 1 to {} partitions, not {}",
-                                          kPartitionsMax, partitions));
   TRY(config.validate());
+  return only_outcome(add_entries({new_entry(env_, name, id, partitions, config)}));
+}
+
+/// Checks that a new topic fits beside those of the catalogue, and beside the `added` ones.
+Result<void> Store::check_new_entry(const CatalogueEntry& entry, const Catalogue& catalogue,
+                                    const Catalogue& added, const Error* leftover) {
+  TRY(check_no_collision(entry.name, added));
+  // A node whose catalogue was lost takes back the folders that have this id.
+  const auto is_new = check_new_name(entry.name, catalogue);
+  if (!is_new && (is_new.error().code != Errc::kExists || !is_cluster_node(env_) ||
+                  find_entry(catalogue, entry.name).found))
+    return is_new;
+  // What is left of an earlier topic of this name must not become part of the new one.
+  if (leftover != nullptr) return fail(*leftover);
+  TRY(check_no_folder(env_, entry.name, entry.id, 0, entry.partitions));
+  if (!is_new) env_.note_rebuilt(join_path(env_.root, "spool.topics"));
+  return {};
+}
+
+Store::Outcomes<TopicInfo> Store::add_entries(const std::vector<CatalogueEntry>& entries) {
+  std::multimap<std::string_view, std::size_t> by_name;
+  for (const CatalogueEntry& entry : entries) {
+    TRY(check_topic_name(entry.name));
+    if (entry.partitions < 1 || entry.partitions > kPartitionsMax)
+      return fail(Errc::kUsage, fmt::format("a topic must have 1 to {} partitions, not {}",
+                                            kPartitionsMax, entry.partitions));
+    by_name.emplace(entry.name, by_name.size());
+  }
   // Before anything is locked: that alone takes a broker's mark of a clean stop away.
-  TRY(refuse_brokers_topics(name, "made"));
+  TRY(refuse_brokers_topics(entries.front().name, "made"));
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_byte("topics"));
   TRY_ASSIGN(const auto before, current_catalogue(env_));
   Catalogue catalogue = *before;
-  const auto problem = finish_leaving(catalogue, name);
-  // A node whose catalogue was lost takes back the folders that have this id.
-  const auto is_new = check_new_name(name, catalogue);
-  if (!is_new && (is_new.error().code != Errc::kExists || !is_cluster_node(env_) ||
-                  find_entry(catalogue, name).found))
-    return fail(is_new.error());
-  // What is left of an earlier topic of this name must not become part of the new one.
-  if (problem) return fail(*problem);
-  TRY(check_no_folder(env_, name, id, 0, partitions));
-  if (!is_new) env_.note_rebuilt(join_path(env_.root, "spool.topics"));
-  CatalogueEntry entry;
-  entry.name = name;
-  entry.id = id;
-  entry.partitions = partitions;
-  entry.created = env_.clock.now();
-  entry.config = config;
-  entry.dense = !config.compacts();
-  const auto at = static_cast<std::ptrdiff_t>(find_entry(catalogue, name).at);
-  catalogue.topics.insert(catalogue.topics.begin() + at, entry);
+  const auto problems = finish_leaving(catalogue);
+  std::vector<Result<TopicInfo>> out(entries.size());
+  Catalogue added;
+  for (const auto& [name, i] : by_name) {
+    const auto leftover = problems.find(entries[i].name);
+    const auto fits = check_new_entry(entries[i], catalogue, added,
+                                      leftover != problems.end() ? &leftover->second : nullptr);
+    out[i] = fits ? Result<TopicInfo>(topic_info(entries[i])) : fail(fits.error());
+    if (fits) added.topics.push_back(entries[i]);
+  }
+  if (added.topics.empty()) return out;
+  auto& all = catalogue.topics;
+  const auto first_added = all.insert(all.end(), added.topics.begin(), added.topics.end());
+  std::ranges::inplace_merge(all, first_added, {}, &CatalogueEntry::name);
   TRY(write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode));
   remember_catalogue(env_, std::move(catalogue));
   fill_reserve(env_);
-  return topic_info(entry);
+  return out;
 }
 
 Result<void> import_topics(Store& store, const std::string& from,
@@ -329,7 +410,7 @@ Result<void> import_topics(Store& store, const std::string& from,
     // Another restore may have been first, so these folders may be those of a live topic.
     for (const LeavingTopic& earlier : catalogue.leaving)
       if (earlier.name == entry.name && !find_entry(catalogue, entry.name).found)
-        TRY(remove_topic_folders(env, earlier));
+        TRY(remove_topic_folders(env, {&earlier, 1}).front());
     TRY(store.may_create(entry.name));
     TRY(check_no_folder(env, entry.name, std::nullopt, 0, entry.partitions));
     names.insert(entry.name);
@@ -371,25 +452,18 @@ Result<void> Store::check_growth(const CatalogueEntry& entry, std::int32_t parti
   return check_no_folder(env_, entry.name, entry.id, entry.partitions, partitions);
 }
 
-Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange& change,
-                                     bool dry_run) {
+/// Returns the topic's entry as the change would leave it.
+Result<CatalogueEntry> Store::altered_entry(const Catalogue& catalogue, const std::string& name,
+                                            const TopicChange& change, bool dry_run) {
   TRY(check_topic_name(name));
-  TRY(refuse_brokers_topics(name, "altered"));
-  DirLocks::Operation operation;
-  DirLocks::ByteLock byte;
-  if (!dry_run) {
-    TRY_ASSIGN(operation, env_.locks.begin());
-    TRY_ASSIGN(byte, env_.locks.lock_byte("topics"));
-  }
-  TRY_ASSIGN(Catalogue catalogue, read_catalogue(env_.fs, env_.root));
   const auto place = find_entry(catalogue, name);
   if (!place.found) {
     TRY_ASSIGN(const auto foreign, foreign_topics(&name, catalogue));
     if (!foreign.empty()) return not_ours(name, "altered");
     return fail(PlaceName::of_directory(env_.root).lacks("topic", name));
   }
-  CatalogueEntry& entry = catalogue.topics[place.at];
-  const CatalogueEntry before = entry;
+  const CatalogueEntry& before = catalogue.topics[place.at];
+  CatalogueEntry entry = before;
   for (const std::string& config : change.erase)
     if (!entry.config.erase(config) && find_topic_config(config) == nullptr &&
         !fixed_topic_config(config))
@@ -405,14 +479,40 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
     entry.partitions = *change.partitions;
   }
   if (entry.config.compacts()) entry.dense = false;  // for ever: gaps stay
-  const TopicInfo after = topic_info(entry);
-  const bool same = entry.config == before.config && entry.partitions == before.partitions &&
-                    entry.dense == before.dense;
-  if (dry_run || same) return after;
+  return entry;
+}
+
+Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange& change,
+                                     bool dry_run) {
+  TRY(check_topic_name(name));
+  if (!dry_run) return only_outcome(alter_topics({&name, 1}, change));
+  TRY(refuse_brokers_topics(name, "altered"));
+  TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
+  return altered_entry(*catalogue, name, change, true).map(topic_info);
+}
+
+Store::Outcomes<TopicInfo> Store::alter_topics(std::span<const std::string> names,
+                                               const TopicChange& change) {
+  TRY(refuse_brokers_topics(names.front(), "altered"));
+  TRY_ASSIGN(const auto operation, env_.locks.begin());
+  TRY_ASSIGN(const auto byte, env_.locks.lock_byte("topics"));
+  TRY_ASSIGN(Catalogue catalogue, read_catalogue(env_.fs, env_.root));
+  std::vector<Result<TopicInfo>> out;
+  bool has_changed = false;
+  for (const std::string& name : names) {
+    auto after = altered_entry(catalogue, name, change, false);
+    out.push_back(after.map(topic_info));
+    if (!after) continue;
+    CatalogueEntry& entry = catalogue.topics[find_entry(catalogue, name).at];
+    has_changed = has_changed || entry.config != after->config ||
+                  entry.partitions != after->partitions || entry.dense != after->dense;
+    entry = std::move(*after);
+  }
+  if (!has_changed) return out;
   TRY(using_reserve(
       env_, [&] { return write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode); }));
   fill_reserve(env_);
-  return after;
+  return out;
 }
 
 Result<void> Store::may_delete(const TopicInfo& topic) {
@@ -424,48 +524,60 @@ Result<void> Store::may_delete(const TopicInfo& topic) {
 /// On a full disk the topic's records make room where its indexes do not. Should this be cut short,
 /// it is there without them, and goes on at the offsets where it was.
 Result<void> Store::delete_topic(const TopicInfo& topic) {
-  TRY_ASSIGN(bool gone, try_delete(topic));
-  if (gone) return {};
+  const auto lacks_room = [](const Outcomes<void>& done) {
+    return !done && done.error().code == Errc::kNoSpace;
+  };
+  if (auto done = delete_topics({&topic, 1}); !lacks_room(done))
+    return only_outcome(std::move(done));
   bool emptied = true;
   for (const PartitionId p : topic.partitions)
     if (!empty_partition(env_, place(topic, p))) emptied = false;
-  TRY_ASSIGN(gone, try_delete(topic));
-  if (gone) return {};
+  if (auto done = delete_topics({&topic, 1}); !lacks_room(done))
+    return only_outcome(std::move(done));
   const char* outcome = emptied ? "was emptied but could not be deleted"
                                 : "could not be deleted, though some of its records may be gone";
   return fail(system_error(ENOSPC, fmt::format("topic '{}' {}", topic.name, outcome))
                   .with_hint("free 1 MiB on its file system and run the same command again"));
 }
 
-/// False when there is no room for the catalogue without it.
-Result<bool> Store::try_delete(const TopicInfo& topic) {
-  TRY(may_delete(topic));
+Store::Outcomes<void> Store::delete_topics(std::span<const TopicInfo> topics) {
+  for (const TopicInfo& topic : topics)
+    TRY(may_delete(topic));
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_byte("topics"));
   TRY_ASSIGN(Catalogue catalogue, read_catalogue(env_.fs, env_.root));
-  const auto place = find_entry(catalogue, topic.name);
-  if (!place.found || catalogue.topics[place.at].id != topic.id)
-    return fail(Errc::kDeleted,
-                fmt::format("topic '{}' was deleted by another process", topic.name));
-  const CatalogueEntry& entry = catalogue.topics[place.at];
-  const LeavingTopic leaving{entry.name, entry.id, entry.partitions};
-  catalogue.leaving.push_back(leaving);
-  catalogue.topics.erase(catalogue.topics.begin() + static_cast<std::ptrdiff_t>(place.at));
-  auto written = write_making_room(env_, catalogue, leaving);
-  if (!written && written.error().code == Errc::kNoSpace) return false;
-  TRY(written);
-  // From here on the topic is gone, whatever happens.
-  const auto problem = finish_leaving(catalogue, topic.name);
-  written = write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode);
+  std::vector<Result<void>> out;
+  std::set<std::string> names;
+  for (const TopicInfo& topic : topics) {
+    const auto place = find_entry(catalogue, topic.name);
+    if (place.found && catalogue.topics[place.at].id == topic.id &&
+        names.insert(topic.name).second) {
+      catalogue.leaving.push_back({topic.name, *topic.id, catalogue.topics[place.at].partitions});
+      out.emplace_back();
+    } else {
+      out.emplace_back(fail(Errc::kDeleted,
+                            fmt::format("topic '{}' was deleted by another process", topic.name)));
+    }
+  }
+  if (names.empty()) return out;
+  std::erase_if(catalogue.topics, [&](const CatalogueEntry& e) { return names.contains(e.name); });
+  TRY(write_making_room(env_, catalogue, std::span(catalogue.leaving).last(names.size())));
+  // From here on the topics are gone, whatever happens.
+  const auto problems = finish_leaving(catalogue);
+  const auto written = write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode);
   fill_reserve(env_);
-  if (problem)
-    return fail(Error{problem->code, problem->sys_errno,
-                      fmt::format("topic '{}' is deleted, but some of its files remain until a "
-                                  "topic is next created, altered or deleted: {}",
-                                  topic.name, with_hints(problem->context, problem->hints))});
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    const auto found = problems.find(topics[i].name);
+    if (!out[i] || found == problems.end()) continue;
+    const Error& problem = found->second;
+    out[i] = fail(Error{problem.code, problem.sys_errno,
+                        fmt::format("topic '{}' is deleted, but some of its files remain until a "
+                                    "topic is next created, altered or deleted: {}",
+                                    topics[i].name, with_hints(problem.context, problem.hints))});
+  }
   // A line that says what is done already: the next change of the catalogue drops it.
-  if (!written && written.error().code != Errc::kNoSpace) return fail(written.error());
-  return true;
+  if (!written && written.error().code != Errc::kNoSpace) share_failure(out, written);
+  return out;
 }
 
 Result<bool> Store::drop_partition(const TopicInfo& topic, PartitionId partition) {
@@ -518,7 +630,9 @@ Result<void> Store::remove_dropped() {
   std::set<Uuid> ours;
   for (const CatalogueEntry& e : catalogue.topics)
     ours.insert(e.id);
-  return remove_renamed(env_, "", [&](const Uuid& id) { return ours.contains(id); });
+  TRY_ASSIGN(const auto renamed, renamed_folders(env_));
+  TRY(remove_renamed(env_, renamed, "", [&](const Uuid& id) { return ours.contains(id); }));
+  return env_.fs.sync_dir(env_.root);
 }
 
 }  // namespace spool

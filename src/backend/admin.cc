@@ -22,6 +22,30 @@ Result<std::optional<EffectiveConfigs>> Admin::describe_configs(TopicInfo& topic
   return std::optional(std::move(out));
 }
 
+std::vector<Result<void>> Admin::create_topics(const std::vector<std::string>& names,
+                                               std::int32_t partitions, std::int32_t replicas,
+                                               const TopicConfig& config, bool validate_only) {
+  std::vector<Result<void>> out;
+  for (const std::string& name : names)
+    out.push_back(create_topic(name, partitions, replicas, config, validate_only));
+  return out;
+}
+
+std::vector<Result<TopicInfo>> Admin::alter_topics(const std::vector<TopicInfo>& topics,
+                                                   const TopicChange& change, bool validate_only) {
+  std::vector<Result<TopicInfo>> out;
+  for (const TopicInfo& topic : topics)
+    out.push_back(alter_topic(topic, change, validate_only));
+  return out;
+}
+
+std::vector<Result<void>> Admin::delete_topics(const std::vector<TopicInfo>& topics) {
+  std::vector<Result<void>> out;
+  for (const TopicInfo& topic : topics)
+    out.push_back(delete_topic(topic, false));
+  return out;
+}
+
 std::string_view config_source_name(int source) {
   // Old brokers give no source, 0, for whatever is not a default.
   constexpr int kOfTopic = 1, kBuiltIn = 5;

@@ -138,6 +138,15 @@ class Admin {
                                                       bool validate_only) = 0;
   /// Also deletes its committed offsets. Errc::kDeleted if it is already gone.
   [[nodiscard]] virtual Result<void> delete_topic(const TopicInfo& topic, bool validate_only) = 0;
+  // These do the same for many topics, and return the outcome for each. By default they change one
+  // topic after the other.
+  [[nodiscard]] virtual std::vector<Result<void>> create_topics(
+      const std::vector<std::string>& names, std::int32_t partitions, std::int32_t replicas,
+      const TopicConfig& config, bool validate_only);
+  [[nodiscard]] virtual std::vector<Result<TopicInfo>> alter_topics(
+      const std::vector<TopicInfo>& topics, const TopicChange& change, bool validate_only);
+  [[nodiscard]] virtual std::vector<Result<void>> delete_topics(
+      const std::vector<TopicInfo>& topics);
 
   [[nodiscard]] virtual Result<PerPartition<PartitionDescription>> describe_partitions(
       const TopicInfo& topic, const Partitions& partitions, bool with_sizes) = 0;

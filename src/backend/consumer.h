@@ -11,6 +11,7 @@
 #include <optional>
 #include <poll.h>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -197,10 +198,17 @@ class Consumer {
 
   /// Name, id and partitions; the configs may be unknown. Errc::kNotFound.
   [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
+  /// Finds many topics with one request, where that saves round trips. It may leave out any of
+  /// them, and find_topic() then tells the outcome.
+  [[nodiscard]] virtual std::map<std::string, TopicInfo> find_topics(
+      const std::vector<std::string>& /*names*/) {
+    return {};
+  }
   /// Names and partitions of all topics.
   [[nodiscard]] virtual Result<std::vector<TopicInfo>> list_topics() = 0;
-  /// Adds the configs that are set for the topic, if they may be read.
-  [[nodiscard]] virtual Result<void> load_config(TopicInfo& /*topic*/) { return {}; }
+  /// Adds the configs that are set for each topic, if they may be read.
+  [[nodiscard]] virtual Result<void> load_configs(std::span<TopicInfo> /*topics*/) { return {}; }
+  [[nodiscard]] Result<void> load_config(TopicInfo& topic) { return load_configs({&topic, 1}); }
   /// Watches the topic for deletion, and joins the group for these partitions. Called again when
   /// the topic grows. Returns the id that tells it from a later topic of the same name, if known.
   [[nodiscard]] virtual Result<std::optional<Uuid>> subscribe(

@@ -10,8 +10,8 @@ namespace spool {
 /// segments can be read.
 [[nodiscard]] inline Store::Options base_store_options(Fs& fs, Clock& clock) {
   Store::Options options{fs, clock, {}, {}, false};
-  options.on_deleted = [](Store& store, const std::string& topic) {
-    return OffsetStore(store).remove_topic(topic);
+  options.on_deleted = [](Store& store, const std::set<std::string>& topics) {
+    return OffsetStore(store).remove_topics(topics);
   };
   options.segment_source = &tier::segment_source();
   return options;

@@ -57,6 +57,9 @@ class Regex {
                                                     const std::string& shown, bool ignore_case);
   [[nodiscard]] static Result<Regex> compile_both(const std::string& text, std::string_view option,
                                                   const std::string& shown, bool ignore_case);
+  [[nodiscard]] static std::vector<std::string> compile_words(std::span<const std::string> texts,
+                                                              bool ignore_case,
+                                                              std::vector<Regex>& out);
 
   Compiled chars_;  ///< null where bytes tell the same
   Compiled bytes_;  ///< several times faster; null where only chars_ is right
@@ -64,7 +67,8 @@ class Regex {
   std::shared_ptr<const LinearRegex> linear_chars_;
   std::shared_ptr<const LinearRegex> linear_bytes_;
   LiteralSet required_;
-  bool literal_ = false;  ///< the expression is nothing but alternatives of literals
+  bool literal_ = false;       ///< the expression is nothing but alternatives of literals
+  bool is_word_list_ = false;  ///< `required_` decides alone, and nothing is compiled
   bool ascii_ = false;
   char nul_ = '\x01';  ///< what a NUL byte is matched as
 };

@@ -51,8 +51,8 @@ World::Process* World::process(int i) {
                                  raw->notices.push_back(d.line());
                                }),
                                .home = "",
-                               .on_deleted = [](Store& store, const std::string& topic) {
-                                 return OffsetStore(store).remove_topic(topic);
+                               .on_deleted = [](Store& store, const std::set<std::string>& topics) {
+                                 return OffsetStore(store).remove_topics(topics);
                                }};
   auto store = Store::open_for_writing(options, kWorldRoot, true);
   if (!store) return nullptr;

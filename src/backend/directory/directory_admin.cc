@@ -41,6 +41,13 @@ Result<void> read_broker_metadata(const LogEnv& env, ClusterDescription& out) {
   return {};
 }
 
+/// Returns the config for a topic that is created locally, which does not follow a broker's
+/// log.retention.ms.
+TopicConfig kept_for_ever(TopicConfig config) {
+  if (!config.is_set("retention.ms")) config.keep("retention.ms", "-1");
+  return config;
+}
+
 bool has_objects(Store& store, const TopicInfo& topic) {
   return topic.ours && topic.config.uses_store() &&
          store.env().fs.stat(join_path(store.root(), kTierFile));
@@ -132,9 +139,26 @@ Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t 
     if (needs_cluster) TRY(ask(validate));
     return {};
   }
-  // A topic that is created locally does not follow a broker's log.retention.ms.
-  if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
-  const auto made = changes_.create(name, partitions, replicas, config);
+  return creation_outcome(name, changes_.create(name, partitions, replicas, kept_for_ever(config)));
+}
+
+std::vector<Result<void>> DirectoryAdmin::create_topics(const std::vector<std::string>& names,
+                                                        std::int32_t partitions,
+                                                        std::int32_t replicas,
+                                                        const TopicConfig& config,
+                                                        bool validate_only) {
+  if (!validate_only && names.size() > 1 && (replicas == 1 || replicas == -1))
+    if (const auto made = store_.create_topics(names, partitions, kept_for_ever(config))) {
+      std::vector<Result<void>> out;
+      for (std::size_t i = 0; i < names.size(); ++i)
+        out.push_back(creation_outcome(names[i], (*made)[i]));
+      return out;
+    }
+  return Admin::create_topics(names, partitions, replicas, config, validate_only);
+}
+
+Result<void> DirectoryAdmin::creation_outcome(const std::string& name,
+                                              const Result<TopicInfo>& made) {
   if (made) return {};
   Error error = made.error();
   // The name collides with something that is not this topic.
@@ -146,10 +170,30 @@ Result<TopicInfo> DirectoryAdmin::alter_topic(TopicInfo topic, const TopicChange
                                               bool validate_only) {
   if (validate_only) return store_.alter_topic(topic.name, change, true);
   TRY_ASSIGN(const TopicInfo after, changes_.alter(topic.name, change));
-  if (topic.config.remote_storage() && !after.config.remote_storage())
+  return free_space(topic, after);
+}
+
+std::vector<Result<TopicInfo>> DirectoryAdmin::alter_topics(const std::vector<TopicInfo>& topics,
+                                                            const TopicChange& change,
+                                                            bool validate_only) {
+  std::vector<std::string> names;
+  for (const TopicInfo& topic : topics)
+    names.push_back(topic.name);
+  if (!validate_only && names.size() > 1)
+    if (auto altered = store_.alter_topics(names, change)) {
+      for (std::size_t i = 0; Result<TopicInfo> & after : *altered)
+        if (const TopicInfo& before = topics[i++]; after) after = free_space(before, *after);
+      return std::move(*altered);
+    }
+  return Admin::alter_topics(topics, change, validate_only);
+}
+
+/// Deletes at once what an altered topic no longer keeps by its size, or in a tier.
+Result<TopicInfo> DirectoryAdmin::free_space(const TopicInfo& before, const TopicInfo& after) {
+  if (before.config.remote_storage() && !after.config.remote_storage())
     for (const PartitionId p : after.partitions)
       TRY(delete_objects(store_, store_.place(after, p)));
-  if (!alter_applies_size(topic.config, after.config)) return after;
+  if (!alter_applies_size(before.config, after.config)) return after;
   for (const PartitionId p : after.partitions) {
     const auto freed = apply_retention(store_.env(), without_age_limit(store_.place(after, p)),
                                        RetentionReach::kCutBySize);
@@ -167,6 +211,16 @@ Result<void> DirectoryAdmin::delete_topic(const TopicInfo& topic, bool validate_
   if (validate_only) return store_.may_delete(topic);
   TRY(changes_.remove(topic));
   return has_objects(store_, topic) ? TierAdmin(store_).purge() : Result<void>();
+}
+
+std::vector<Result<void>> DirectoryAdmin::delete_topics(const std::vector<TopicInfo>& topics) {
+  if (topics.size() > 1)
+    if (auto deleted = store_.delete_topics(topics)) {
+      for (std::size_t i = 0; Result<void> & done : *deleted)
+        if (has_objects(store_, topics[i++]) && done) done = TierAdmin(store_).purge();
+      return std::move(*deleted);
+    }
+  return Admin::delete_topics(topics);
 }
 
 Result<PerPartition<PartitionDescription>> DirectoryAdmin::describe_partitions(

@@ -24,6 +24,13 @@ class DirectoryAdmin final : public Admin {
                             bool) override;
   Result<TopicInfo> alter_topic(TopicInfo, const TopicChange&, bool) override;
   Result<void> delete_topic(const TopicInfo&, bool) override;
+  // These write the catalogue once. If that is not possible, as while a broker has the directory,
+  // they change one topic after the other.
+  std::vector<Result<void>> create_topics(const std::vector<std::string>&, std::int32_t,
+                                          std::int32_t, const TopicConfig&, bool) override;
+  std::vector<Result<TopicInfo>> alter_topics(const std::vector<TopicInfo>&, const TopicChange&,
+                                              bool) override;
+  std::vector<Result<void>> delete_topics(const std::vector<TopicInfo>&) override;
   Result<PerPartition<PartitionDescription>> describe_partitions(const TopicInfo&,
                                                                  const Partitions&, bool) override;
   Result<std::map<TopicPartition, Offset>> offsets_for_time(const TopicInfo&, const Partitions&,
@@ -54,6 +61,8 @@ class DirectoryAdmin final : public Admin {
   Result<DirLocks::ByteLock> lock_group(const std::string& name) override {
     return store_.env().locks.lock_byte(group_byte(name));
   }
+  Result<void> creation_outcome(const std::string& name, const Result<TopicInfo>& made);
+  Result<TopicInfo> free_space(const TopicInfo& before, const TopicInfo& after);
   Result<std::map<std::string, GroupView>> all_groups(bool files_only);
   /// The broker's description of one group, or of all; empty if it cannot be asked.
   Result<std::vector<client::ToldGroup>> broker_groups(const std::string* name);

@@ -26,8 +26,12 @@ class KafkaReads {
   /// The topic as it is now; its configs are unknown. Errc::kNotFound.
   [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
   [[nodiscard]] virtual Result<std::vector<TopicInfo>> list_topics() = 0;
-  /// What is set for the topic itself. Errc::kDenied, Errc::kUnsupported.
-  [[nodiscard]] virtual Result<remote::Properties> topic_configs(const std::string& name) = 0;
+  /// As Consumer::find_topics().
+  [[nodiscard]] virtual std::map<std::string, TopicInfo> find_topics(
+      const std::vector<std::string>& names) = 0;
+  /// What is set for each topic itself. Errc::kDenied or Errc::kUnsupported, for one or for all.
+  [[nodiscard]] virtual Result<std::vector<Result<remote::Properties>>> topic_configs(
+      const std::vector<std::string>& names) = 0;
   [[nodiscard]] virtual std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic,
                                                          PartitionId partition) = 0;
   /// Whether a topic could be created again without a fetch failing.

@@ -21,7 +21,9 @@ class NativeReads final : public KafkaReads {
 
   Result<TopicInfo> find_topic(const std::string& name) override;
   Result<std::vector<TopicInfo>> list_topics() override;
-  Result<remote::Properties> topic_configs(const std::string& name) override;
+  std::map<std::string, TopicInfo> find_topics(const std::vector<std::string>& names) override;
+  Result<std::vector<Result<remote::Properties>>> topic_configs(
+      const std::vector<std::string>& names) override;
   std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override;
   /// A partition that is paused sends no fetches.
   bool needs_watch() const override { return read_in_turns; }
@@ -124,10 +126,21 @@ Result<std::vector<TopicInfo>> NativeReads::list_topics() {
   return out;
 }
 
-Result<remote::Properties> NativeReads::topic_configs(const std::string& name) {
+std::map<std::string, TopicInfo> NativeReads::find_topics(const std::vector<std::string>& names) {
+  backend.limit_native(options.stored ? options.timeout_ms : std::nullopt,
+                       backend.options().reach_ms);
+  std::map<std::string, TopicInfo> out;
+  if (const auto session = backend.session())
+    for (const std::string& name : (*session)->find_topics(names))
+      out.emplace(name, topic_info(name, (*session)->topic(name)));
+  return out;
+}
+
+Result<std::vector<Result<remote::Properties>>> NativeReads::topic_configs(
+    const std::vector<std::string>& names) {
   backend.limit_native(std::nullopt, backend.options().reach_ms);
-  TRY_ASSIGN(auto topic, backend.native_topic(name));
-  return topic.configs();
+  TRY_ASSIGN(const auto session, backend.session());
+  return remote::topic_configs(*session, names, /*defaults=*/false);
 }
 
 std::unique_ptr<Fetcher> NativeReads::fetcher(const TopicInfo& topic, PartitionId partition) {

@@ -55,7 +55,9 @@ class RdkafkaReads final : public KafkaReads {
     return std::move(topics.front());
   }
   Result<std::vector<TopicInfo>> list_topics() override { return metadata(std::nullopt); }
-  Result<remote::Properties> topic_configs(const std::string& name) override;
+  std::map<std::string, TopicInfo> find_topics(const std::vector<std::string>& names) override;
+  Result<std::vector<Result<remote::Properties>>> topic_configs(
+      const std::vector<std::string>& names) override;
   std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override;
   bool needs_watch() const override { return !known_topics_.empty(); }
   void forget(const std::string& topic) override;
@@ -246,12 +248,29 @@ Result<std::vector<TopicInfo>> RdkafkaReads::metadata(const std::optional<std::s
   return out;
 }
 
-Result<remote::Properties> RdkafkaReads::topic_configs(const std::string& name) {
+/// librdkafka asks for one topic, or for all.
+std::map<std::string, TopicInfo> RdkafkaReads::find_topics(const std::vector<std::string>& names) {
+  constexpr std::size_t kTopicsInTurnMax = 8;
+  std::map<std::string, TopicInfo> out;
+  if (names.size() <= kTopicsInTurnMax) return out;
+  for (TopicInfo& topic : metadata(std::nullopt).value_or(std::vector<TopicInfo>()))
+    if (!topic.partitions.empty()) out.emplace(topic.name, topic);
+  return out;
+}
+
+Result<std::vector<Result<remote::Properties>>> RdkafkaReads::topic_configs(
+    const std::vector<std::string>& names) {
   TRY_ASSIGN(remote::Client* const client, backend.client());
-  TRY_ASSIGN(const auto all, remote::Admin(*client).topic_configs(name));
-  remote::Properties out;
-  for (const auto& [key, config] : all)
-    if (config.of_topic) out.emplace_back(key, config.value);
+  TRY_ASSIGN(const auto each, remote::Admin(*client).topic_configs(names));
+  const auto of_topic = [](const remote::Configs& all) {
+    remote::Properties own;
+    for (const auto& [key, config] : all)
+      if (config.of_topic) own.emplace_back(key, config.value);
+    return own;
+  };
+  std::vector<Result<remote::Properties>> out;
+  for (const std::string& name : names)
+    out.push_back(each.at(name).map(of_topic));
   return out;
 }
 

@@ -26,26 +26,36 @@ Result<ErrorCode> RawTopic::ask_leader(PartitionId partition, const Ask& ask) {
   });
 }
 
-Result<std::vector<std::pair<std::string, std::string>>> RawTopic::configs(bool defaults) {
+Result<std::vector<Result<Properties>>> topic_configs(Session& session,
+                                                      const std::vector<std::string>& names,
+                                                      bool defaults) {
   kafka::DescribeConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = kafka::kTopicResource;
-  resource.resource_name = name_;
-  resource.configuration_keys.reset();
-  const auto once = [&] { return session_->call_any<kafka::DescribeConfigsResponse>(request); };
-  TRY_ASSIGN(const auto told, with_retries(session_->options(), once));
-  std::vector<std::pair<std::string, std::string>> out;
+  for (const std::string& name : names)
+    request.resources.push_back({kafka::kTopicResource, name, std::nullopt});
+  const auto once = [&] { return session.call_any<kafka::DescribeConfigsResponse>(request); };
+  TRY_ASSIGN(const auto told, with_retries(session.options(), once));
+  std::map<std::string, Result<Properties>> by_name;
   for (const auto& result : told.results) {
-    const std::string subject = fmt::format("configs of topic '{}'", name_);
-    if (result.error_code != ErrorCode::kNone)
-      return fail(denial_of(result.error_code, subject, {on_topic("DESCRIBE_CONFIGS", name_)})
-                      .value_or(kafka::error_of(result.error_code, subject,
-                                                result.error_message.value_or(""))));
+    const std::string name(result.resource_name);
+    const std::string subject = fmt::format("configs of topic '{}'", name);
+    Result<Properties>& configs = by_name[name];
     for (const auto& config : result.configs)
       if ((defaults || config.config_source == kSetForTopic) && config.value)
-        out.emplace_back(config.name, *config.value);
+        configs->emplace_back(config.name, *config.value);
+    if (result.error_code != ErrorCode::kNone)
+      configs = fail(denial_of(result.error_code, subject, {on_topic("DESCRIBE_CONFIGS", name)})
+                         .value_or(kafka::error_of(result.error_code, subject,
+                                                   result.error_message.value_or(""))));
   }
+  std::vector<Result<Properties>> out;
+  for (const std::string& name : names)
+    out.push_back(by_name[name]);
   return out;
+}
+
+Result<std::vector<std::pair<std::string, std::string>>> RawTopic::configs(bool defaults) {
+  TRY_ASSIGN(auto each, topic_configs(*session_, {name_}, defaults));
+  return std::move(each.front());
 }
 
 Result<std::optional<Offset>> RawTopic::end_of_epoch(PartitionId partition, Epoch epoch) {

@@ -50,6 +50,10 @@ class RawTopic {
   std::optional<Uuid> id_;
 };
 
+/// Returns what RawTopic::configs() would for each topic, with one request.
+[[nodiscard]] Result<std::vector<Result<Properties>>> topic_configs(
+    Session& session, const std::vector<std::string>& names, bool defaults);
+
 /// Whether the error of either client's DescribeConfigs means that a command has to do without the
 /// configs: the user lacks the right, or the cluster the API.
 [[nodiscard]] inline bool hides_configs(const Error& error) {

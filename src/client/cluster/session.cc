@@ -245,10 +245,12 @@ Result<kafka::MetadataResponse> Session::ask_metadata(const std::vector<std::str
   return told;
 }
 
-void Session::find_topics(const std::vector<std::string>& names) {
+std::vector<std::string> Session::find_topics(const std::vector<std::string>& names) {
+  std::vector<std::string> found;
   if (const auto told = ask_metadata(names))
     for (const auto& topic : told->topics)
-      (void)take_topic(topic);
+      if (take_topic(topic)) found.emplace_back(topic.name.value_or(""));
+  return found;
 }
 
 /// Also takes the other topics whose leaders are in doubt.

@@ -77,8 +77,8 @@ class Session {
   [[nodiscard]] Result<const Topic*> find_topic(const std::string& name);
   /// As find_topic(), with one try.
   [[nodiscard]] Result<void> refresh(const std::string& name);
-  /// Finds those that it can with one request.
-  void find_topics(const std::vector<std::string>& names);
+  /// Finds those that it can with one request, and returns their names.
+  std::vector<std::string> find_topics(const std::vector<std::string>& names);
   [[nodiscard]] bool has_topic(const std::string& name) const { return topics_.contains(name); }
   /// Of a topic that was found.
   [[nodiscard]] const Topic& topic(const std::string& name) const { return topics_.at(name); }

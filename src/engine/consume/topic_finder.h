@@ -61,7 +61,10 @@ class TopicFinder {
   void forget(const std::string& topic);
 
  private:
-  [[nodiscard]] Result<void> discover_topic(const std::string& name, bool may_be_missing);
+  [[nodiscard]] Result<void> discover_topics(const std::vector<std::string>& names,
+                                             bool may_be_missing);
+  [[nodiscard]] Result<void> take_topic(const std::string& name, const Result<TopicInfo>& topic,
+                                        bool may_be_missing);
   [[nodiscard]] Result<void> discover_matching(bool last);
   [[nodiscard]] bool awaits_topics() const;
 

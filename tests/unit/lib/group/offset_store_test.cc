@@ -83,7 +83,7 @@ TEST_F(OffsetStoreTest, WhatIsCommittedIsSeenByOthersAndMakesTheTopic) {
   EXPECT_EQ(topic.partitions.size(), 1U);
   EXPECT_TRUE(topic.config.compacts());
   must(store.commit("h", -1, {at(3, 4)}));
-  must(store.remove_topic("t"));
+  must(store.remove_topics({"t"}));
   EXPECT_EQ(fresh("g"), "none");
   EXPECT_EQ(fresh("h"), "u-0=1");
   must(store.commit("g", -1, {at(0, 5)}));
@@ -99,10 +99,10 @@ TEST_F(OffsetStoreTest, ADeletedTopicsOffsetsGoAlsoWhenTheFirstAttemptFails) {
   must(store.commit("g", -1, {at(0, 5), at(0, 6, "u")}));
   int calls = 0;
   Store::Options options{fast_fs(), clock, {}, "", true};
-  options.on_deleted = [&](Store& s, const std::string& topic) -> Result<void> {
-    EXPECT_EQ(topic, "t");
+  options.on_deleted = [&](Store& s, const std::set<std::string>& topics) -> Result<void> {
+    EXPECT_EQ(topics, std::set<std::string>{"t"});
     if (++calls == 1) return fail(Errc::kNoSpace, "no space for it");
-    return OffsetStore(s).remove_topic(topic);
+    return OffsetStore(s).remove_topics(topics);
   };
   const auto q = must(Store::open_for_writing(options, root, false));
   const auto failed = q->delete_topic(must(q->find_topic("t")));

@@ -245,7 +245,7 @@ TEST(LogStartCheckpoint, OtherLinesStay) {
   must(set_log_start(env, "t", PartitionId(1), std::nullopt));
   EXPECT_EQ(slurp(path), "0\n2\nother 0 7\nt 0 5\n");
   spew(dir / "cleaner-offset-checkpoint", "0\n1\nt 0 3\n");
-  must(forget_topic(env, "t"));
+  must(forget_topics(env, {"t"}));
   EXPECT_EQ(slurp(path), "0\n1\nother 0 7\n");
   EXPECT_EQ(slurp(dir / "cleaner-offset-checkpoint"), "0\n0\n");
   spew(path, "0\n3\nt 1 x\nother 0 7\njunk\n");
