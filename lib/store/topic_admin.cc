@@ -488,7 +488,8 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
   if (!dry_run) return only_outcome(alter_topics({&name, 1}, change));
   TRY(refuse_brokers_topics(name, "altered"));
   TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
-  return altered_entry(*catalogue, name, change, true).map(topic_info);
+  TRY_ASSIGN(const CatalogueEntry after, altered_entry(*catalogue, name, change, true));
+  return topic_info(after);
 }
 
 Store::Outcomes<TopicInfo> Store::alter_topics(std::span<const std::string> names,
@@ -501,7 +502,7 @@ Store::Outcomes<TopicInfo> Store::alter_topics(std::span<const std::string> name
   bool has_changed = false;
   for (const std::string& name : names) {
     auto after = altered_entry(catalogue, name, change, false);
-    out.push_back(after.map(topic_info));
+    out.push_back(after ? Result<TopicInfo>(topic_info(*after)) : fail(after.error()));
     if (!after) continue;
     CatalogueEntry& entry = catalogue.topics[find_entry(catalogue, name).at];
     has_changed = has_changed || entry.config != after->config ||

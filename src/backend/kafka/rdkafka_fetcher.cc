@@ -261,7 +261,8 @@ std::map<std::string, TopicInfo> RdkafkaReads::find_topics(const std::vector<std
 Result<std::vector<Result<remote::Properties>>> RdkafkaReads::topic_configs(
     const std::vector<std::string>& names) {
   TRY_ASSIGN(remote::Client* const client, backend.client());
-  TRY_ASSIGN(const auto each, remote::Admin(*client).topic_configs(names));
+  TRY_ASSIGN(const auto each, remote::Admin(*client).topic_configs(
+                                  remote::Admin::Names(names.begin(), names.end())));
   const auto of_topic = [](const remote::Configs& all) {
     remote::Properties own;
     for (const auto& [key, config] : all)
@@ -269,8 +270,10 @@ Result<std::vector<Result<remote::Properties>>> RdkafkaReads::topic_configs(
     return own;
   };
   std::vector<Result<remote::Properties>> out;
-  for (const std::string& name : names)
-    out.push_back(each.at(name).map(of_topic));
+  for (const std::string& name : names) {
+    const auto& all = each.at(name);
+    out.push_back(all ? Result<remote::Properties>(of_topic(*all)) : fail(all.error()));
+  }
   return out;
 }
 
