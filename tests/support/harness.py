@@ -43,10 +43,12 @@ def varint(n):
 
 
 def batch(values, producer=-1, epoch=-1, sequence=-1, at=None, attributes=0, newest=None):
+    """Each of `values` is bytes, or a pair of key and value."""
     at = int(time.time() * 1000) if at is None else at
     records = b""
-    for i, value in enumerate(values):
-        body = b"\0" + varint(0) + varint(i) + varint(-1) + varint(len(value)) + value + varint(0)
+    for i, item in enumerate(values):
+        key, value = (varint(len(item[0])) + item[0], item[1]) if isinstance(item, tuple) else (varint(-1), item)
+        body = b"\0" + varint(0) + varint(i) + key + varint(len(value)) + value + varint(0)
         records += varint(len(body)) + body
     if attributes & 7 == 1:
         records = gzip.compress(records)

@@ -11,7 +11,8 @@ class Shell:
     def __init__(self, root, served=False):
         self.folder = Path(root, str(served))
         self.folder.mkdir()
-        self.where = ["-b", Server(self.folder / "log").address] if served else ["-d", "log"]
+        self.server = Server(self.folder / "log") if served else None
+        self.where = ["-b", self.server.address] if served else ["-d", "log"]
         self.said = ""
 
     def __call__(self, line, status=0, text=""):
