@@ -17,7 +17,7 @@ echo 'syntax = "proto3"; message U { double n = 1; repeated string s = 2; }' >u.
 run env LD_DEBUG=files spool produce users --value '{"n":1.5}' --value-schema u.proto:U
 expect_status 0
 simdjson=$(grep -o 'libsimdjson\.so[.0-9]*' err | head -n 1)
-expect_eq '{"n":1.5}' "$(spool consume users --value-schema u.proto:U)"
+expect_eq '{"n":1.5,"s":[]}' "$(spool consume users --value-schema u.proto:U)"
 # The module throws and catches an exception.
 run spool produce users --value '{"s":[2.5]}' --value-schema u.proto:U
 expect_status 5

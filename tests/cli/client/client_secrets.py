@@ -98,8 +98,9 @@ def test_messages(root):
                      ("serve", "-d", root + "/other", "--listen", "127.0.0.1:0", "--properties")):
             err = run(*argv, root + "/p", status=2)[1]
             assert "c2VjcmV0" not in err and "not shown" in err, err
-    err = run("consume", "t", "-b", address, "-v", "-Xdebug=conf", f"-Xsasl.password={PASSWORD}",
-              f"-Xclient.id=a sasl.oauthbearer.client.secret={PASSWORD}", SPOOL_NATIVE_CLIENT="off")[1]
+    err = run("consume", "t", "-b", address, "-v", "-Xdebug=conf", "-Xsecurity.protocol=PLAINTEXT",
+              f"-Xsasl.password={PASSWORD}", f"-Xclient.id=a sasl.oauthbearer.client.secret={PASSWORD}",
+              SPOOL_NATIVE_CLIENT="off")[1]
     assert "client.secret= [redacted]" in err, err
     equal(server.end()[0], 0)
 

@@ -216,7 +216,8 @@ def test_only_real_needs_select_librdkafka(root):
     defaults = [f"{name}={default}" for name, _, default, _ in table() if default]
     harmless = [f"{name}={values.split()[-1]}" for name, values, _, _ in table()
                 if values and re.search(r"^log|debug|statistics|metrics|reconnect|metadata|commit|max.fails", name)]
-    walk(lambda setting: (chosen := choices(address, setting)) != native and chosen, defaults + harmless)
+    walk(lambda setting: (chosen := choices(address, "security.protocol=plaintext", setting)) != native and chosen,
+         defaults + harmless)
     equal(choices(address, *JAVA_DEFAULTS.split()), native)
     assert "does not use debug" in attempt(address, "auto", (*CONSUME, "-v"), "debug=broker,fetch")[2]
     sizes = [f"{name}=9000" for name, *_ in table() if re.search(r"^queue[d.]|buffer|batch|\.max\.bytes$", name)]

@@ -91,7 +91,7 @@ def on_full_disks(root):
         cluster.fill("trimmed", [1, 2, 3])
         cluster.fill("expired", [2, 3, 1])
         cluster.fill("offloaded", [3, 1, 2], *TIERED, "remote.log.copy.disable=true", "local.retention.bytes=-2")
-        ways = {"trimmed": "trim trimmed -o 390 -y", "expired": "alter expired -c retention.bytes=1",
+        ways = {"trimmed": "trim trimmed -o 390 -y", "expired": "alter expired -c retention.bytes=1 -y",
                 "offloaded": "alter offloaded -c remote.log.copy.disable=false -c local.retention.bytes=0"}
         for topic, free in ways.items():
             fill_disks(cluster)

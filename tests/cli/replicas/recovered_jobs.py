@@ -119,8 +119,9 @@ def test_a_lone_node_takes_over_from_its_former_peers():
         equal(local(on, 1), on.lines)
         assert not list(Path(on.cluster.directory(1)).glob("spool.job-*")), "it saves in the topic"
         os.remove("load.state")
-        assert "stores again" in on(1, LOAD).stderr
-        equal(local(on, 1), on.lines * 2)
+        assert "already stored this input" in load(on, 1, status=4)
+        on(1, f"{LOAD} --skip-doubtful")
+        equal(local(on, 1), on.lines)
 
 
 def test_a_former_node_tells_its_own_jobs_from_those_of_its_peers():
@@ -132,7 +133,8 @@ def test_a_former_node_tells_its_own_jobs_from_those_of_its_peers():
         os.remove("load.state")
         os.remove("own.state")
         on(1, "topics backup nightly")
-        assert "stores again" in on(1, own).stderr
+        assert "already stored this input" in on(1, own, status=4).stderr
+        on(1, f"{own} --resend-doubtful")
         equal(on(1, "consume own").stdout.split(), on.lines * 2)
         assert "checkpoint of node 2" in load(on, 1)
         equal(local(on, 1), on.lines)

@@ -160,7 +160,7 @@ def main():
     bad_input()
     local = runner("-d", "data")
     local("users create admin", b"s3cret")
-    local("acls create --allow-principal admin --operation all --cluster -v", says="--sasl")
+    local("acls create --allow-principal admin --operation all --cluster -v", says="every listener authenticates")
     for check in (users, acls, quotas):
         check(local)
     with Broker("data", *SASL) as broker:
@@ -168,7 +168,7 @@ def main():
         for check in (users, acls, quotas):
             check(local)
             check(remote(broker, "admin", "s3cret"))
-    with Broker("data", "--listen", "127.0.0.1:0") as broker:
+    with Broker("data", "--listen", "127.0.0.1:0", "-c", "authorizer.class.name=") as broker:
         assert len(local("acls list", says="not enforced")) == 1
         local("acls create --allow-principal a --consumer -t t", says="not enforced")
         runner("-b", f"127.0.0.1:{broker.port}")("acls list", status=1, says="does not enforce")

@@ -147,7 +147,7 @@ def test_retention_without_appends(root):
 
 
 def test_records_without_a_time_are_as_old_as_their_file(root):
-    server = Server(root + "/log", "-c", "log.retention.check.interval.ms=100")
+    server = Server(root + "/log", "-c", "log.retention.check.interval.ms=100", "-c", "log.retention.hours=168")
     c = Admin(server)
     c.metadata("t")
     c.metadata("z")  # looked at after t

@@ -119,11 +119,11 @@ def test_warnings():
         "listener.security.protocol.map=OPEN:PLAINTEXT,LOCAL:PLAINTEXT,PLAIN:SASL_PLAINTEXT,SCRAM:SASL_PLAINTEXT\n"
         "sasl.enabled.mechanisms=SCRAM-SHA-256\nlistener.name.plain.sasl.enabled.mechanisms=PLAIN\n"
         f"listener.name.plain.plain.sasl.jaas.config={plain_users({'ann': SECRET})}\n"
-        "ssl.keystore.location=missing\nsuper.users=User:ann\n")
+        "ssl.keystore.location=missing\nallow.everyone.if.no.acl.found=true\n")
     log = spool("serve", "-d", "log", "--stdin-eof-exits", "--properties", "file").stderr
     equal(re.findall(r"listener (\w+) on .*(unauthenticated|PLAIN without TLS)", log),
           [("OPEN", "unauthenticated"), ("PLAIN", "PLAIN without TLS"), ("SSL", "unauthenticated")])
-    assert "super.users has no effect" in log, log
+    assert "allow.everyone.if.no.acl.found has no effect" in log, log
 
 
 def test_kraft_file():

@@ -208,7 +208,8 @@ def main(root):
         real_clients(broker, ca)
 
     # Connections that never log in leave the broker descriptors for its files.
-    with Broker(directory, properties=properties({}), launcher=["prlimit", "--nofile=256"]) as broker:
+    no_authorizer = {"authorizer.class.name": ""}
+    with Broker(directory, properties=properties(no_authorizer), launcher=["prlimit", "--nofile=256"]) as broker:
         idle = []
         for _ in range(450):
             idle.append(Client(broker.port))
@@ -216,7 +217,7 @@ def main(root):
                 idle[-1].ask(18, 0, b"")  # ApiVersions: the broker has accepted or refused it
         subprocess.run([SPOOL, "produce", "-d", directory, "new"], input=b"a\n", check=True, timeout=60)
 
-    with Broker(directory, *tls, properties={"spool.login.timeout.ms": 100}) as broker:
+    with Broker(directory, *tls, properties={"spool.login.timeout.ms": 100, **no_authorizer}) as broker:
         assert Client(broker.port).closed() and "did not finish its TLS handshake" in broker.log()
     with Broker(directory, properties=properties({"spool.login.timeout.ms": 100})) as broker:
         assert Client(broker.port).closed() and "did not finish its login" in broker.log()

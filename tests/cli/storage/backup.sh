@@ -191,17 +191,23 @@ rewrite() {
 named near-limit retention.bytes=6000000 1 true
 named rewritten cleanup.policy=compact 2 rewrite
 
-# The backup follows what spool itself deletes in whole segments.
+# The backup follows what spool itself deletes in whole segments, but a lowered limit only with -y.
 seq -f '%0100g' 40000 | spool produce shrinks --config-topic segment.bytes=1048576 --timestamp 3d
-for change in "trim shrinks -y -o $(basename "$(segment shrinks 2)" .log | sed 's/^0*//')" \
-	'alter shrinks -c retention.bytes=2MB' 'alter shrinks --delete-config retention.bytes -c retention.ms=1d' \
-	'compact shrinks'; do
-	backup
-	expect_status 0
+backup
+spool topics trim shrinks -y -q -o "$(base shrinks 2)"
+backup
+expect_status 0
+for change in '-c retention.bytes=2MB' '--delete-config retention.bytes -c retention.ms=1d'; do
 	# shellcheck disable=SC2086  # several words
-	spool topics $change -q >/dev/null
+	spool topics alter shrinks $change -y -q
+	backup
+	expect_status 4
+	expect_err_has "topic 'shrinks' has a lowered retention."
+	backup -y
+	expect_status 0
 done
 # Expired records go without a message.
+spool topics compact shrinks -q >/dev/null
 backup
 expect_ok
 same shrinks-0

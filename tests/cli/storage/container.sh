@@ -19,7 +19,7 @@ expect_ok
 spool topics create u -c cleanup.policy=compact -c segment.bytes=1M -c min.compaction.lag.ms=3600000
 spool produce u -K: input
 eventually 30 test ! -e "$D/u-0/spool.due"
-spool topics alter u --delete-config min.compaction.lag.ms
+spool topics alter u --delete-config min.compaction.lag.ms -y
 : >"$D/u-0/spool.due"
 run container sh -c 'spool produce u -k key --value last; exit'
 expect_status 0

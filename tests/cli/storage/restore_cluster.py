@@ -17,7 +17,7 @@ def restore(address, source="copy"):
 
 def recipe():
     numbers = [str(n) for n in range(1, 41)]
-    with broker() as address:
+    with broker("-c", "log.retention.hours=168") as address:
         cluster = f"-b {address}"
         load = f"spool produce t lines --resume job {cluster}"
         run(f"spool topics create t {cluster} && spool topics alter t --delete-config retention.ms -y {cluster}")

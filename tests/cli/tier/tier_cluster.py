@@ -12,7 +12,7 @@ from harness import Client, Server, eventually, values
 from raw_requests import epoch_end, metadata
 from replica_cluster import NODES, Cluster
 from s3 import FaultProxy, Moto
-from tiered import Directory, all_deleted, files_in, run_tests
+from tiered import Directory, all_deleted, files_in, marked_deleted, run_tests
 
 
 class TieredCluster(Cluster):
@@ -164,7 +164,9 @@ def test_grown_and_copied(root):
     eventually("the trim", lambda: copy.node(1).call("topics", "trim", "t", "-o", 150, "-y").returncode == 0)
     copy.node(1).run("topics", "delete", "t", "-y")
     copy.stop_all()
-    assert files_in(store) == before
+    after = files_in(store)
+    assert before.items() <= after.items() and all_deleted(after.keys() - before.keys()), after.keys()
+    assert not any(key.startswith(tuple(marked_deleted(after))) for key in before), "the original's objects will go"
 
 
 def test_rolled_back_in_place(root):

@@ -40,6 +40,7 @@ def test_signatures_match_botocore(root, s3, proxy):
     bucket.log.env["AWS_SESSION_TOKEN"] = "a+token/="
     bucket.log.run("produce", "t", stdin=LARGE)
     bucket.log.run("topics", "offload", "--roll")
+    bucket.log.run("topics", "trim", "t", "-o", "end", "-y")
     bucket.log.run("topics", "delete", "t", "-y")
     assert len(results) == 9 and all(result == {True} for result in results.values()), results
 

@@ -9,7 +9,7 @@ quietly() {
 add_expired() {
 	spool topics alter aged -c retention.ms=-1 -q
 	seq 5 | spool produce aged --timestamp 3d
-	spool topics alter aged -c retention.ms=1d -q
+	spool topics alter aged -c retention.ms=1d -y -q
 }
 spool topics create aged
 add_expired

@@ -28,7 +28,7 @@ run spool topics alter t -p 2
 expect_status 2
 expect_err_has "topic 't' has 3 partitions" 'only increase'
 for bad in '-c segment.bytes=1' '-c nonsense=1' '-c segment.bytes' '--delete-config nonsense' \
-	'-c segment.ms=1 --delete-config segment.ms' '-p x' '' '-p 4 -y'; do
+	'-c segment.ms=1 --delete-config segment.ms' '-p x' '' '-p 4 --execute'; do
 	# shellcheck disable=SC2086  # words
 	run spool topics alter t $bad
 	expect_status 2
