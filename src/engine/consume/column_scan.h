@@ -1,6 +1,7 @@
 #pragma once
-/// The first read of `consume --csv '*'`, which finds the fields of all records that the second
-/// read will print.
+/// Finds the columns of `consume --csv '*'`. The header must name every field, so the read loop in
+/// cmd/consume calls scan_columns() for a first read of the records that it will print. A run that
+/// follows or commits has no first read, and takes the fields of its first record.
 
 #include "engine/consume/last_per_key.h"
 #include "engine/consume/record_decoder.h"
@@ -10,8 +11,9 @@ namespace spool {
 
 /// Passes the selected records of each partition's range to Printer::admit_fields(), and leaves the
 /// partitions closed at their starts. With --count, it takes that many from each partition. It
-/// counts nothing, and leaves bad records and read errors to the second read, which prints the
-/// records before them. Returns Errc::kCancelled after a signal.
+/// changes no record counter, and leaves bad records and read errors to the second read, which
+/// prints the records before them. Fails with the errors of RecordDecoder::decide(), and with
+/// Errc::kCancelled after a signal.
 [[nodiscard]] Result<void> scan_columns(const SinkContext& context, RecordDecoder& decoder,
                                         const LastPerKey& last_per_key);
 

@@ -19,7 +19,8 @@ namespace spool {
 
 /// Returns a warning for each topic in which the readers may have missed keys. They began at
 /// `began_ms` of the steady clock, and stopped at the log ends in `ends`. A topic that cannot be
-/// inspected gets no warning.
+/// inspected gets no warning. CompactionRaceCheck reads on instead of printing these warnings;
+/// `replay --verbatim` calls this directly.
 ///
 /// A compacted topic gets the warning if its new records may have been compacted:
 /// - In a log directory, that is so if a segment starts beyond one of `ends`.
@@ -30,14 +31,16 @@ namespace spool {
                                                           const PartitionOffsets& ends,
                                                           std::int64_t began_ms);
 
-/// A topic that is compacted during each of this many rounds gets the warning after all.
+/// A round is one read up to the known log ends. If a topic may have been compacted during each of
+/// this many rounds, the command stops reading on and prints the warning.
 inline constexpr int kCompactionRoundsMax = 4;
 
-/// Construct it before reading, and add() each reader. Call read_on() whenever all of them have
-/// reached their ends, until it returns none.
+/// Extends the ranges of the readers that may have missed keys. Construct it before reading, and
+/// add() each reader. Call read_on() whenever all of them have reached their ends, until it returns
+/// no reader.
 class CompactionRaceCheck {
  public:
-  /// Borrows both.
+  /// Borrows both arguments.
   CompactionRaceCheck(Backend& backend, Consumer& consumer)
       : backend_(backend), consumer_(consumer) {}
 
@@ -47,10 +50,10 @@ class CompactionRaceCheck {
   /// Returns whether read_on() has any reader left to check.
   [[nodiscard]] bool is_open() const { return !readers_.empty(); }
   /// Returns the readers that may have missed keys. They are closed, and their ranges now go from
-  /// the old end to the new one. `records` counts all that the readers have returned so far. If
-  /// that is one for each offset, compaction has removed nothing.
+  /// the old end to the new one. `records` is the number of records that all readers have returned
+  /// so far. If there was a record for each offset, compaction has removed nothing.
   [[nodiscard]] Result<std::vector<PartitionReader*>> read_on(std::int64_t records);
-  /// Does the same with the records that `counters` show.
+  /// Calls the other overload with the records that `counters` has counted as read or pending.
   [[nodiscard]] Result<std::vector<PartitionReader*>> read_on(const RecordCounters& counters);
 
  private:

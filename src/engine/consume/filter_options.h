@@ -12,7 +12,7 @@
 namespace spool {
 
 /// One filter such as `--header 'type=order*'`. A record matches if it has a header called `name`
-/// whose value matches the shell pattern `glob`.
+/// whose value equals `glob`, or matches it as a shell pattern.
 struct HeaderFilter {
   std::string name;
   std::string glob;
@@ -20,9 +20,10 @@ struct HeaderFilter {
 
 /// A record is selected if it passes every kind of filter that is given.
 struct FilterOptions {
-  std::vector<std::string> key_globs;  ///< The key must match one of these patterns of --key.
-  std::vector<HeaderFilter> headers;   ///< All of these must match.
-  std::vector<std::string> greps;      ///< The value must match one of these patterns of --grep.
+  /// The key must equal one of these values of --key, or match it as a shell pattern.
+  std::vector<std::string> key_globs;
+  std::vector<HeaderFilter> headers;  ///< All of these must match.
+  std::vector<std::string> greps;     ///< The value must match one of these patterns of --grep.
   /// The patterns of --grep-file, which count like `greps`. If the file is empty and there is no
   /// --grep, no record matches.
   std::optional<std::vector<std::string>> listed_greps;
@@ -37,11 +38,12 @@ struct FilterOptions {
   /// --last-per-key is given. Tombstones then pass --grep, --where and --header.
   bool last_per_key = false;
   std::vector<std::string> where;  ///< All of these expressions of --where must be true.
-  /// A tombstone passes --where if the record that it deletes may have passed, so that the target
-  /// loses that key too. Otherwise it passes only if the expressions are true without a value.
+  /// If this is true, a tombstone passes --where whenever the record that it deletes may have
+  /// passed, so that the target topic loses that key too. If it is false, a tombstone passes only
+  /// if the expressions are true without a value, or need a missing row of --lookup.
   bool forwards_tombstones = false;
-  /// The expressions that make the keys of stored records. --where drops a tombstone for which one
-  /// of them has no key.
+  /// The expressions that make the keys of stored records. --where drops a tombstone if one of them
+  /// needs the value to make its key.
   std::vector<JsonQuery> key_queries;
   /// The expression of --jq, if its results are printed rather than stored in a topic.
   std::optional<JsonQuery> jq;

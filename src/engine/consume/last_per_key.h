@@ -25,8 +25,8 @@ class LastPerKey {
 
   /// Finds the newest record of each key in the readers' ranges, up to the last stable offsets.
   /// `readers` are the partitions of one topic. Leaves each reader closed, with its start at the
-  /// first record to print. Returns Errc::kCancelled after a signal. `race`, which must have no
-  /// readers yet, may extend the ranges.
+  /// first record to print. Returns Errc::kCancelled after a signal. With `race`, which must have
+  /// no readers yet, the scan goes on to the new log ends if compaction may have removed a key.
   /// - Within a partition, the highest offset is newest. Between partitions, the greatest
   ///   timestamp.
   /// - A key whose newest record is a tombstone is left out.
@@ -45,7 +45,8 @@ class LastPerKey {
   /// the partition's offset below which skipped records are already counted. selects() advances it,
   /// so that a record without a key is not counted twice if it is read again.
   [[nodiscard]] Result<bool> selects(const PartitionReader& reader, bool scanned, Offset& counted);
-  /// Returns whether scan() has chosen the reader's current record.
+  /// Returns whether scan() has chosen the reader's current record. Unlike selects(), it counts
+  /// nothing and keeps no position, so scan_columns() can call it before the second read.
   [[nodiscard]] bool has_chosen(const PartitionReader& reader) const;
 
   /// Returns how many of the chosen records selects() has not seen. After a complete read, these

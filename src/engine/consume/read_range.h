@@ -40,13 +40,14 @@ struct RangeQuery {
   /// this time. So a partition that starts late, for lack of a leader, skips no new records.
   std::optional<TimestampMs> began = {};
   bool keeps_deleted = false;  ///< A start may stay below the log start, and no loss is reported.
-  /// The starts will be committed, so one beyond the log end is moved back even with --follow. A
-  /// closed range is clamped to the log, which is no loss.
+  /// The starts will be committed, so a start beyond the log end is moved back even with --follow.
+  /// The start of a closed range, such as `-o 100:200`, is clamped to the log and reports no loss.
   bool is_committed = false;
-  /// Fails with Errc::kOutOfRange if a start offset is beyond the end of all its partitions.
+  /// resolve_ranges() fails with Errc::kOutOfRange if a start offset is beyond the log end of every
+  /// partition that it applies to.
   bool needs_start_in_log = false;
 };
-/// Turns the options' bounds, such as `--from 1h`, into offsets, and sets three fields of each
+/// Turns the options' positions, such as `-o -100`, into offsets, and sets three fields of each
 /// reader: `start`; `until`, the end that the user has asked for; and `end`, which without --follow
 /// is the last stable offset. A partition without a leader is left unchanged.
 ///

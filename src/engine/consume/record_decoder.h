@@ -65,8 +65,9 @@ class RecordDecoder {
     kBad,      ///< A filter raised an error, or the record is undecodable and is to be skipped.
     kUnknown,  ///< The record is undecodable and is not to be skipped. It might have matched.
   };
-  /// Decodes and filters a record, and counts nothing. Returns an error only for a reason other
-  /// than invalid data, such as an unreachable schema registry or a wrong expression.
+  /// Decodes and filters a record, and counts nothing. Returns an error only if later records would
+  /// fail too, as with an unreachable schema registry, an expression that mixes units of time, or a
+  /// second schema id for an Avro file.
   [[nodiscard]] Result<Verdict> decide(const FetchedRecord& stored) {
     if ((serdes_.key || serdes_.value) && !stored.batch.control()) return decode(stored);
     decoded_ = &stored.record;

@@ -36,8 +36,8 @@ class RecordFilter {
 
   /// True if a record is selected, and false if it is filtered out. An error says why the record is
   /// bad, as when --where fails on its value, and names no partition or offset. A tombstone is
-  /// never bad: it is filtered out instead. An error of Errc::kUsage blames the expression instead
-  /// of the record, and must end the command.
+  /// never bad. An error of Errc::kUsage blames the expression instead of the record, and must end
+  /// the command.
   using Outcome = tl::expected<bool, BadRecord>;
   /// Applies all tests to a record of the partition `at`.
   [[nodiscard]] Outcome test(const RecordView& record, const TopicPartition& at) const {
@@ -46,15 +46,17 @@ class RecordFilter {
     return test_value(record, at.topic, at.partition);
   }
   /// Applies --grep, --where and --jq. A tombstone matches no --grep pattern, and never passes
-  /// --jq.
+  /// --jq. FilterOptions says when it passes --where. --where drops a blank value, which is not a
+  /// bad record.
   [[nodiscard]] Outcome test_value(const RecordView& record, std::string_view topic = {},
                                    PartitionId partition = {}) const;
   /// Returns the results of --jq for the record just selected, or null without --jq.
   [[nodiscard]] const JsonResults* results() const { return jq_ ? &results_ : nullptr; }
-  /// Applies --key. A record without a key matches no pattern.
+  /// Applies --key: the key must equal one of its values, or match one as a shell pattern. A record
+  /// without a key matches none.
   [[nodiscard]] bool wants_key(const RecordView& record) const;
-  /// The same for a key that a schema has decoded. A string is matched without its JSON quotes,
-  /// except by a pattern that has a quote.
+  /// Applies --key to a key that a schema has decoded. A string is matched without its JSON quotes,
+  /// and also with them if the value of --key has a quote.
   [[nodiscard]] bool wants_decoded_key(const RecordView& record) const;
   /// Returns whether the record's timestamp is in the time range.
   [[nodiscard]] bool wants_time(const RecordView& record) const {
@@ -108,7 +110,8 @@ class RecordFilter {
   TimestampMs not_before_;
   TimestampMs not_after_;
   std::unordered_set<std::string, KeyHash, std::equal_to<>> literal_keys_;
-  std::vector<std::string> key_globs_;  ///< These values of --key are also patterns.
+  /// `literal_keys_` has every value of --key. These are the ones that are also shell patterns.
+  std::vector<std::string> key_globs_;
   std::vector<HeaderFilter> headers_;
   bool has_grep_ = false;  ///< This is true even for an empty --grep-file.
   std::vector<Regex> greps_;

@@ -62,9 +62,9 @@ class CsvView {
   /// Appends the record's row. A path that is null, absent or fails gives an empty cell. A row of
   /// one empty cell is written as "", because CSV readers drop an empty line.
   void append(const RecordContext& context, std::string& out) const;
-  /// With a `*`, call this for each value before append(). It adds a column for each new field.
-  /// Once the columns are fixed, it fails with Errc::kInvalid instead, and the caller adds the
-  /// partition and offset to the error.
+  /// Adds a column for each new field of the object `json`. Once the columns are fixed, a new field
+  /// fails with Errc::kInvalid instead, and the caller adds the partition and offset to the error.
+  /// Call it only if learns_columns(), for each value before append().
   [[nodiscard]] Result<void> admit_fields(std::string_view json) const;
   /// Reports how many cells were left empty because a path failed or the value was not JSON.
   void report_failures() const;
@@ -81,7 +81,7 @@ class CsvView {
   void finish_cell(std::size_t begin, std::string& out) const;
 
   mutable std::vector<Column> columns_;
-  /// With a `*`, its columns lie before this index, and there are `star_columns_` of them.
+  /// The columns of `*` are the `star_columns_` entries before this index, if there is a `*`.
   mutable std::optional<std::size_t> star_end_;
   mutable std::size_t star_columns_ = 0;
   mutable std::set<std::string, std::less<>> members_;  ///< These fields have a column.

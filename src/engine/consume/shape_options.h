@@ -17,8 +17,10 @@ struct ShapeOptions {
   bool source_key = false;               ///< --source-key makes the input file's name the key.
   std::optional<JsonQuery> key_from;     ///< --key-from computes the key from the value.
   std::optional<TimestampMs> timestamp;  ///< Every record gets this timestamp.
-  bool timestamps_now = false;           ///< `--timestamps now` gives each record the current time.
-  bool timestamps_keep = false;  ///< `--timestamps keep` is given, and not just the default.
+  /// `--timestamps now` or `--timestamp-from now` gives each record the current time.
+  bool timestamps_now = false;
+  /// `--timestamps keep` is given explicitly, so a result of --exec keeps even an expired time.
+  bool timestamps_keep = false;
   std::optional<JsonQuery> timestamp_from;  ///< --timestamp-from computes the time from the value.
   std::optional<TimeFormat> timestamp_format;  ///< --timestamp-format says how times are written.
   std::vector<HeaderArgument> headers;         ///< These are added after the record's own headers.

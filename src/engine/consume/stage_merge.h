@@ -1,7 +1,9 @@
 #pragma once
-/// Keeps a BacklogMerge in step with the assignments of a stage that mixes partitions. While it is
-/// active(), it reads all the partitions that the stage owns. After a rebalance it begins again
-/// with what is left of their backlogs.
+/// Makes `consume --to` take its backlog in timestamp order if Sink::mixes() says that it mixes
+/// partitions, as with --key-from. Otherwise a stale record could be the last one of its new key.
+///
+/// A BacklogMerge does the merging, and this class keeps it in step with the group's assignments.
+/// After a rebalance, a new merge begins with what is left of the backlogs.
 
 #include <optional>
 #include <set>
@@ -11,21 +13,25 @@
 
 namespace spool {
 
-/// For the loop's thread. Borrows its arguments.
+/// The read loop in cmd/consume calls update(). While active() is true, it takes its records from
+/// next() instead of reading the partitions in turns. The class borrows its arguments, and is not
+/// thread-safe.
 class StageMerge {
  public:
   StageMerge(Consumer& consumer, Subscription& subscription)
       : consumer_(consumer), subscription_(subscription) {}
 
-  /// Follows the assignments. Call it after the subscription has changed, and before next().
+  /// Begins, replaces or ends the merge if the assignments have changed. Call it after the
+  /// subscription has changed, and before next().
   [[nodiscard]] Result<void> update(Sink& sink);
   [[nodiscard]] bool active() const { return merge_.has_value(); }
-  /// Whether next() may find a record now, if the partition is merged.
+  /// Returns whether next() may find a record of `p` now. Call it only while active().
   [[nodiscard]] bool readable(const ConsumedPartition& p) const {
     return p.state == ConsumedPartition::State::kReading && !merge_->stalled();
   }
-  /// The partition that stands at the next record, or null at the end of a round. At the end of the
-  /// backlog, the partitions are open again to be read in turns.
+  /// Returns the partition whose current record is the next one, or null if the loop should first
+  /// do its periodic work or wait. At the end of the backlog, it ends the merge and reopens the
+  /// partitions to be read in turns.
   [[nodiscard]] Result<ConsumedPartition*> next();
 
  private:
@@ -35,7 +41,7 @@ class StageMerge {
   Subscription& subscription_;
   std::optional<BacklogMerge> merge_;
   std::set<int> merged_ids_;
-  int newest_id_ = -1;  ///< of the assignments that update() has seen
+  int newest_id_ = -1;  ///< This is the highest id of an assignment that update() has seen.
 };
 
 }  // namespace spool

@@ -1,7 +1,12 @@
 #pragma once
 /// Decides what -o and --from mean for a consumer whose offsets outlast the run, in a group, an
 /// offsets file or the store of --offsets-from. They only say where a first run starts, so the same
-/// command can run again without repeating or skipping records.
+/// command can run again without repeating or skipping records. The Subscription applies these
+/// rules before it joins the group.
+///
+/// A closed range has a fixed start and end in -o, as in `-o 100:200`. A period is the pair of
+/// times that --from and --until, or --during, give to such a consumer. It is saved with the
+/// offsets.
 
 #include <optional>
 #include <string>
@@ -19,8 +24,8 @@ namespace spool {
 /// - In a topic without offsets, it applies to every partition. The topics that --include matches
 ///   count as one topic.
 /// - In other topics, it applies only to a partition without an offset that -p or `-o P=` names.
-/// - The start of a period applies to each partition without an offset, since it only saves
-/// reading.
+/// - The start of a period applies to each partition without an offset, because the records before
+///   it would be filtered out anyway.
 /// - The start of a closed range always applies, for check_closed_range().
 class StartRule {
  public:
@@ -37,16 +42,18 @@ class StartRule {
   std::optional<Regex> include_;  ///< This is set only if a matching topic has offsets.
 };
 
-/// For a reader whose closed range is resolved. Fails with Errc::kConflict if its offset in `saved`
-/// lies outside the range. The end counts as inside, so that a finished job can run again. Without
-/// an offset, warns if the start of the range is deleted.
+/// Fails with Errc::kConflict if the partition's offset in `saved` lies outside the closed range of
+/// `reader`, which resolve_ranges() must have set. The end counts as inside, so that a finished job
+/// can run again. If there is no saved offset, warns if the start of the range was deleted.
 [[nodiscard]] Result<void> check_closed_range(const ConsumeOptions& options,
                                               const PartitionOffsets& saved,
                                               const PartitionReader& reader,
                                               const Reporter& reporter);
 
-/// Fails with Errc::kConflict unless the offsets in `topic` were committed for the period of this
-/// run, or both have none. Otherwise records would be passed over that a job still needs.
+/// Fails with Errc::kConflict if the period of this run differs from `saved`, the period for which
+/// the offsets in `topic` were committed. That includes the case that only one of them has a
+/// period. The run would otherwise skip records that a job still needs. A run that commits nothing
+/// passes.
 [[nodiscard]] Result<void> check_period(const ConsumeOptions& options, const std::string& topic,
                                         const std::optional<TimeRange>& saved);
 

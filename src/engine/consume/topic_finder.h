@@ -37,7 +37,7 @@ class TopicFinder {
   [[nodiscard]] bool survives_deletion(const std::string& topic) const;
 
   /// Looks up the named topics and those whose whole name matches --include. The pattern never
-  /// selects an internal topic, spool-status, or a topic of --to or --dead-letter. If the user has
+  /// selects an internal topic, spool-status, or a topic that the command writes. If the user has
   /// listed partitions with -p, new partitions of a known topic are ignored.
   ///
   /// Fails with Errc::kNotFound in two cases:

@@ -1,6 +1,7 @@
 #pragma once
-/// Carries out `spool produce --after`: deletes or moves an input file once all its text is known
-/// to be stored. FileLoader chooses the files, and calls this from one thread.
+/// Carries out `spool produce --after`: deletes or moves an input file once it is finished and all
+/// its records are committed. A file whose text the topic may partly lack (TrackedFile::is_partial)
+/// can only be moved. FileLoader chooses the files, and calls this from one thread.
 ///
 /// The steps are:
 /// 1. FileLoader marks the file as being removed (Progress::kLeaving) in a durable checkpoint.
@@ -37,8 +38,8 @@ class FileDisposal {
   /// state files. `open` is the same file, opened.
   [[nodiscard]] static std::string_view protection(const TrackedFile& file, const OpenFile& open);
 
-  /// Deletes or moves the file, and marks it as gone. The file must be kLeaving, and not
-  /// partial unless it is moved. `decoding` is needed to read its text again. If the file has
+  /// Deletes or moves the file, and marks it as gone. The file must be kLeaving, and to be deleted
+  /// it must not be `is_partial`. `decoding` is needed to read its text again. If the file has
   /// changed or is open for writing, the disposal is cancelled as by keep(), and the call still
   /// succeeds.
   [[nodiscard]] Result<void> dispose_of(TrackedFile& file, const FileText::Decoding& decoding);

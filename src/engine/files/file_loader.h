@@ -149,10 +149,11 @@ class FileLoader {
   FileLoader(const Parts& parts, FileCheckpoint::Saved saved);
   [[nodiscard]] bool is_skipping() const { return phase_ != Phase::kLoading; }
   [[nodiscard]] bool in_atomic_load() const { return atomic_load_ != AtomicLoadState::kNone; }
-  /// Sets TrackedFile::is_partial for a file that is about to be read. Returns true if that has
-  /// marked the file, which must be saved before any of its records.
+  /// Sets TrackedFile::is_partial for a file that is about to be read, if an option or the topic's
+  /// retention.bytes may lose some of its text. Clears an earlier mark if nothing of the file is
+  /// stored. Returns true if the mark is new, so that it must be saved before any of the records.
   bool mark_if_partial(TrackedFile& file);
-  /// Marks every file of which records may be in the target.
+  /// Sets TrackedFile::is_partial for every file of which records may be in the target.
   void mark_begun_files_partial();
   /// Saves the files' positions. Does nothing without --resume, or while --skip-existing skips.
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
@@ -176,7 +177,8 @@ class FileLoader {
   void sync_source(TrackedFile& file);
   /// Returns whether the file's writer has finished, and advises the user if that is a guess.
   [[nodiscard]] SettleStatus settle_status(const TrackedFile& file, const OpenFile& open);
-  /// Returns whether the files are tables for which no option says when their last row ends.
+  /// Returns whether the files are tables without FileOptions::settle_ms. A last row without a
+  /// newline then ends once its file has no writer, and has not changed for kRecordIdleMs.
   [[nodiscard]] bool ends_rows_by_age() const { return reads_tables_ && !options_.settle_ms; }
   /// Without -f, waits until the file's last change is kRecordIdleMs ago. Returns false if the load
   /// must stop.

@@ -150,7 +150,8 @@ class FileText {
   [[nodiscard]] Result<void> end() const {
     return decompressor_ ? decompressor_->end() : Result<void>();
   }
-  /// Returns the invalid characters of `text`, which ends with the last read().
+  /// Returns where the conversion to UTF-8 has met invalid characters in `text`. `text` must end
+  /// with the result of the last read().
   [[nodiscard]] InvalidCharacters invalid_in(std::string_view text) {
     return decoder_ ? decoder_->invalid_in(text, transcoded_.size()) : InvalidCharacters();
   }

@@ -16,8 +16,10 @@ namespace spool {
 
 /// What the loader knows when it reaches the end of the text.
 struct TextEnding {
-  bool follow = false;     ///< -f is given.
-  bool settles = false;    ///< A file can count as finished, as a table can, or with --settle.
+  bool follow = false;  ///< -f is given.
+  /// The file can count as finished, because of an option such as --settle or --complete, or
+  /// because it is a table whose last row has no newline.
+  bool settles = false;
   bool whole = false;      ///< The whole file is one record (--whole).
   bool immutable = false;  ///< The file is compressed, or was finished before the read began.
   /// An earlier run has ended a record here, and saved that in a checkpoint. This run must do the

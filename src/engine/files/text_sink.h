@@ -34,9 +34,10 @@ class TextParser {
     /// A broker has refused the last record. The caller must save a checkpoint now. Otherwise a
     /// further refusal would abort the earlier records again.
     bool needs_checkpoint = false;
-    /// The call has found a record, stored or not.
+    /// The call has found a record, even if that was filtered out or skipped.
     bool has_record = false;
-    /// The call has skipped a title above a table's header, which is then in no record.
+    /// The call has skipped a title above a table's header. No record has that text, so --after
+    /// must not delete the file.
     bool has_skipped_title = false;
 
     void set_boundary(const Framer& framer) {
@@ -123,7 +124,8 @@ class LoadControl {
   virtual void on_working() = 0;
   /// Reports that -f has parsed all the text that there is.
   virtual void on_caught_up() = 0;
-  /// Returns whether the topic, as last seen, may delete new records because of retention.bytes.
+  /// Returns whether the topic, as last seen, may delete new records: it has retention.bytes, or
+  /// its configs are unreadable.
   [[nodiscard]] virtual bool may_evict_records() = 0;
   /// Reads the topic's configs again, and fails if they rule out --after delete.
   [[nodiscard]] virtual Result<void> check_deletion() = 0;
