@@ -35,6 +35,10 @@ changelog() {
 
 ### Upgrade steps
 
+| Default | Who | Remedy |
+|---|---|---|
+| A stage fails | Jobs | Write `a \|\| true` |
+
 - Pass `-z zstd`, as [the manual](man/README.md) says in a sentence that is too long for
   one line of a Debian changelog.
 
@@ -55,6 +59,7 @@ diff - derived <<'END' || fail 'the Debian changelog'
 spool (0.0.1) unstable; urgency=medium
 
   [ Upgrade steps ]
+  * A stage fails. Who: Jobs. Remedy: Write a || true.
   * Pass -z zstd, as the manual says in a sentence that is too long for one
     line of a Debian changelog.
 
