@@ -29,7 +29,7 @@ ROOT = Path(__file__).resolve().parents[3]
 RUNS_WITH_INPUT = {2, 3, 5, 8, 9}
 NEW_INPUT = {
     "README.md": r"""
-        printf 'INFO\tup\nERROR\t%s\n' $RUN >>app.log""",
+        printf 'INFO\tup\nORDER\t{"customer":7,"eur":%s}\n' $RUN >>app.log""",
     "man/spool-tutorial.7.md": """
         echo '{"user":"ana","count":1,"price":'$RUN'}' >>orders.jsonl""",
     "man/spool-pipelines.7.md": r"""
@@ -40,6 +40,7 @@ NEW_INPUT = {
 OTHER_INPUT = {
     "-g shop --to totals": """echo '{"count":1,"price":2}' | spool produce orders""",
     "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
+    "-g enrich --lookup c customers -J --to 'region-*'": """echo '{"customer":8}' | spool produce purchases""",
     "-g redrive": "echo 4 | spool produce jobs.dlq",
     "shop/run.sh": """echo '{"path":"/'$RUN'","status":500}' >>shop/access.log""",
     "--to-dir copy ": "echo $RUN | spool produce events -b 127.0.0.1:9092",
@@ -115,7 +116,7 @@ def kill_group(group):
 
 def commands_of(language, block):
     if language == "bash":
-        return block.splitlines(keepends=True)
+        return block.replace("\\\n", "").splitlines(keepends=True)
     commands = re.findall(r"^\$ (.*\n(?:>.*\n)*)", block, re.M)
     assert language == "console" and commands, f"neither run nor listed as not repeatable:\n{block}"
     return [re.sub(r"\n> ?", "\n", command) for command in commands]
