@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/host_name.h"
+#include "group/members_cache.h"
 
 namespace spool {
 
@@ -434,12 +435,13 @@ int Membership::due_in_ms() const {
   return static_cast<int>(std::clamp<std::int64_t>(std::max(at, rested_) - now, 0, kContentMs));
 }
 
-Result<std::vector<LiveMember>> live_members(const LogEnv& env,
-                                             const std::optional<std::string>& group,
-                                             const std::vector<std::string>& topics) {
+namespace {
+
+Result<std::vector<LiveMember>> live_members_among(const LogEnv& env,
+                                                   const std::vector<MembersFile::Place>& places,
+                                                   const std::optional<std::string>& group,
+                                                   const std::vector<std::string>& topics) {
   RangeView view(env.fs, env.root);
-  MembersFile file(env.fs, env.root);
-  TRY_ASSIGN(const auto places, file.read_all());
   const std::string hash = group ? group_hash(*group) : std::string();
   std::vector<LiveMember> out;
   std::map<std::int64_t, std::size_t> by_slot;  // the slot's byte, and the place in `out`
@@ -475,6 +477,41 @@ Result<std::vector<LiveMember>> live_members(const LogEnv& env,
     }
   }
   return out;
+}
+
+}  // namespace
+
+Result<std::vector<LiveMember>> live_members(const LogEnv& env,
+                                             const std::optional<std::string>& group,
+                                             const std::vector<std::string>& topics) {
+  TRY_ASSIGN(const auto places, MembersFile(env.fs, env.root).read_all());
+  return live_members_among(env, places, group, topics);
+}
+
+Result<void> MembersCache::refresh() {
+  MembersFile file(env_.fs, env_.root);
+  const TimestampMs now = env_.clock.now();
+  const auto stat = env_.fs.stat(file.path());
+  if (stat && stat_ && stat->same_file(*stat_) && stat->size == stat_->size &&
+      stat->modified == stat_->modified)
+    return {};
+  stat_.reset();
+  by_group_hash_.clear();
+  TRY_ASSIGN(auto places, file.read_all());
+  for (MembersFile::Place& place : places)
+    by_group_hash_[place.group_hash].push_back(std::move(place));
+  // Writes within one tick of the file system's clock get the same time. Some tick in seconds.
+  constexpr std::int64_t kFineTickMs = 50, kCoarseTickMs = 2000;
+  if (stat &&
+      now - stat->modified > (stat->modified.value() % 1000 == 0 ? kCoarseTickMs : kFineTickMs))
+    stat_ = *stat;
+  return {};
+}
+
+Result<std::vector<LiveMember>> MembersCache::of(const std::string& group,
+                                                 const std::vector<std::string>& topics) {
+  TRY(refresh());
+  return live_members_among(env_, by_group_hash_[group_hash(group)], group, topics);
 }
 
 }  // namespace spool

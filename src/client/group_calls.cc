@@ -41,9 +41,11 @@ Result<void> add_consumer_groups(Connection& server, std::vector<ToldGroup>& gro
   return {};
 }
 
-Result<ErrorCode> send_commit(Connection& server, const Committing& who,
-                              const std::vector<OffsetChange>& changes, const TopicId& id,
-                              TopicPartition* at, std::optional<std::int64_t> retention_ms) {
+/// Returns the request, which borrows the arguments. Nothing is sent if it has no topics.
+Result<kafka::OffsetCommitRequest> send_commit(Connection& server, const Committing& who,
+                                               const std::vector<OffsetChange>& changes,
+                                               const TopicId& id,
+                                               std::optional<std::int64_t> retention_ms) {
   kafka::OffsetCommitRequest request;
   request.group_id = who.group;
   request.generation_id_or_member_epoch = who.generation;
@@ -62,8 +64,14 @@ Result<ErrorCode> send_commit(Connection& server, const Committing& who,
     request.topics[place->second].partitions.push_back(
         {c.at.partition.value(), c.offset->value(), c.leader_epoch.value(), c.metadata});
   }
-  if (request.topics.empty()) return ErrorCode::kNone;
+  if (request.topics.empty()) return request;
   TRY(server.send(request, retention_ms ? kCommitWithRetention : by_id ? kNewest : kCommitByName));
+  return request;
+}
+
+Result<ErrorCode> receive_commit(Connection& server, const kafka::OffsetCommitRequest& request,
+                                 TopicPartition* at) {
+  if (request.topics.empty()) return ErrorCode::kNone;
   TRY_ASSIGN(const auto told, server.receive<kafka::OffsetCommitResponse>());
   for (std::size_t t = 0; t < told.topics.size() && t < request.topics.size(); ++t)
     for (const auto& p : told.topics[t].partitions) {
@@ -72,6 +80,28 @@ Result<ErrorCode> send_commit(Connection& server, const Committing& who,
       return p.error_code;
     }
   return ErrorCode::kNone;
+}
+
+Result<void> send_fetch(Connection& server, const std::string& group, bool stable) {
+  kafka::OffsetFetchRequest request;
+  request.group_id = group;
+  request.topics.reset();
+  request.require_stable =
+      stable && server.version_of(kafka::ApiKey::kOffsetFetch) >= kFetchOneGroup;
+  return server.send(request, kFetchOneGroup);
+}
+
+Result<std::map<TopicPartition, OffsetValue>> receive_fetch(Connection& server) {
+  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetFetchResponse>());
+  std::map<TopicPartition, OffsetValue> out;
+  for (const auto& topic : told.topics)
+    for (const auto& p : topic.partitions) {
+      if (p.error_code != ErrorCode::kNone || p.committed_offset < 0) continue;
+      OffsetValue& value = out[{std::string(topic.name), PartitionId(p.partition_index)}];
+      value.offset = Offset(p.committed_offset);
+      value.metadata = p.metadata.value_or("");
+    }
+  return out;
 }
 
 }  // namespace
@@ -102,33 +132,23 @@ Result<ErrorCode> ask_coordinator(Connection& server, std::int8_t kind, const st
 Result<ErrorCode> commit_offsets(Connection& server, const Committing& who,
                                  const std::vector<OffsetChange>& changes, const TopicId& id,
                                  TopicPartition* at) {
-  return send_commit(server, who, changes, id, at, std::nullopt);
+  TRY_ASSIGN(const auto request, send_commit(server, who, changes, id, std::nullopt));
+  return receive_commit(server, request, at);
 }
 
 Result<std::map<TopicPartition, OffsetValue>> fetch_offsets(Connection& server,
-                                                            const std::string& group, bool stable) {
-  kafka::OffsetFetchRequest request;
-  request.group_id = group;
-  request.topics.reset();
-  request.require_stable =
-      stable && server.version_of(kafka::ApiKey::kOffsetFetch) >= kFetchOneGroup;
-  TRY(server.send(request, kFetchOneGroup));
-  TRY_ASSIGN(const auto told, server.receive<kafka::OffsetFetchResponse>());
-  std::map<TopicPartition, OffsetValue> out;
-  for (const auto& topic : told.topics)
-    for (const auto& p : topic.partitions) {
-      if (p.error_code != ErrorCode::kNone || p.committed_offset < 0) continue;
-      OffsetValue& value = out[{std::string(topic.name), PartitionId(p.partition_index)}];
-      value.offset = Offset(p.committed_offset);
-      value.metadata = p.metadata.value_or("");
-    }
-  return out;
+                                                            const std::string& group) {
+  TRY(send_fetch(server, group, false));
+  return receive_fetch(server);
 }
 
-Result<ErrorCode> retain_offsets(Connection& server, const Committing& who,
-                                 std::vector<OffsetChange> offsets) {
-  if (who.generation < 0) {
-    TRY_ASSIGN(const auto stored, fetch_offsets(server, who.group, true));
+Result<std::vector<ErrorCode>> retain_offsets(Connection& server,
+                                              std::vector<RepeatedCommit> commits) {
+  for (const auto& [who, offsets] : commits)
+    if (who.generation < 0) TRY(send_fetch(server, who.group, true));
+  for (auto& [who, offsets] : commits) {
+    if (who.generation >= 0) continue;
+    TRY_ASSIGN(const auto stored, receive_fetch(server));
     std::erase_if(offsets, [&](const OffsetChange& own) {
       const auto found = stored.find(own.at);
       return found == stored.end() || found->second.offset != own.offset ||
@@ -136,8 +156,16 @@ Result<ErrorCode> retain_offsets(Connection& server, const Committing& who,
     });
   }
   const auto no_id = [](const std::string& /*topic*/) { return std::optional<Uuid>(); };
+  std::vector<kafka::OffsetCommitRequest> requests;
+  for (const auto& [who, offsets] : commits) {
+    TRY_ASSIGN(requests.emplace_back(), send_commit(server, who, offsets, no_id, kLongRetentionMs));
+  }
+  std::vector<ErrorCode> out;
   TopicPartition refused;
-  return send_commit(server, who, offsets, no_id, &refused, kLongRetentionMs);
+  for (const kafka::OffsetCommitRequest& request : requests) {
+    TRY_ASSIGN(out.emplace_back(), receive_commit(server, request, &refused));
+  }
+  return out;
 }
 
 Result<ErrorCode> delete_offsets(Connection& server, const std::string& group,

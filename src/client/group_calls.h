@@ -43,10 +43,13 @@ using TopicId = std::function<std::optional<Uuid>(const std::string& topic)>;
                                                       const std::vector<OffsetChange>& changes,
                                                       const TopicId& id, TopicPartition* at);
 
-/// Returns the group's offsets. `stable` leaves out those that an open transaction may change.
 [[nodiscard]] Result<std::map<TopicPartition, OffsetValue>> fetch_offsets(Connection& server,
-                                                                          const std::string& group,
-                                                                          bool stable);
+                                                                          const std::string& group);
+
+struct RepeatedCommit {
+  Committing who;
+  std::vector<OffsetChange> offsets;
+};
 
 /// Commits offsets again that the group already has, and asks the broker to keep them for ten
 /// years. Kafka deletes those of a group that is idle for offsets.retention.minutes, unless their
@@ -55,8 +58,10 @@ using TopicId = std::function<std::optional<Uuid>(const std::string& topic)>;
 ///
 /// A member is fenced by its generation. Nothing fences generation -1, so then each offset is
 /// fetched first, and left alone unless it and its metadata are still the same.
-[[nodiscard]] Result<kafka::ErrorCode> retain_offsets(Connection& server, const Committing& who,
-                                                      std::vector<OffsetChange> offsets);
+///
+/// All commits together take two round trips. Returns the server's first error for each, or kNone.
+[[nodiscard]] Result<std::vector<kafka::ErrorCode>> retain_offsets(
+    Connection& server, std::vector<RepeatedCommit> commits);
 
 /// Removes offsets that a group has, those of `changes` without one; kNone where there are none.
 [[nodiscard]] Result<kafka::ErrorCode> delete_offsets(Connection& server, const std::string& group,

@@ -6,6 +6,7 @@
 #include "backend/directory/txn_log.h"
 #include "client/group_calls.h"
 #include "group/data_sync.h"
+#include "group/members_cache.h"
 
 namespace spool {
 
@@ -77,6 +78,7 @@ class DirectoryAdmin final : public Admin {
   Store& store_;
   OffsetStore offsets_;
   DataSync data_;
+  MembersCache members_{store_.env()};
   client::TopicChanges changes_;
   std::optional<client::TxnLog::All> transactions_;
   std::unique_ptr<client::Connection> server_;

@@ -129,7 +129,7 @@ Result<std::optional<GroupView>> DirectoryAdmin::describe_group(const std::strin
   std::vector<std::string> topics;
   for (const auto& [at, value] : out.record.offsets)
     if (topics.empty() || topics.back() != at.topic) topics.push_back(at.topic);
-  TRY_ASSIGN(out.members, live_members(store_.env(), name, topics));
+  TRY_ASSIGN(out.members, members_.of(name, topics));
   TRY_ASSIGN(const auto described, broker_groups(&name));
   if (!described.empty()) add_broker_members(out, described.front());
   return out.active() || has_begun(out.record) ? std::optional(out) : std::nullopt;
@@ -169,7 +169,8 @@ Result<bool> DirectoryAdmin::alter_on_broker(const std::string& name,
     TRY(check_group_change(written, name));
     TRY_ASSIGN(const ErrorCode removed, client::delete_offsets(server, name, changes));
     TRY(check_group_change(removed, name));
-    (void)client::retain_offsets(server, {name}, changes);  // The change is made even without it.
+    // The change is made even if this fails.
+    (void)client::retain_offsets(server, {{{name}, changes}});
     return {};
   });
 }
@@ -244,7 +245,7 @@ Result<bool> DirectoryAdmin::force_on_broker(const std::string& name,
                                              const std::vector<OffsetChange>& changes) {
   TRY_ASSIGN(const bool is_served, client::is_served(store_.env().fs, store_.root()));
   if (!is_served) return false;
-  TRY_ASSIGN(const auto here, live_members(store_.env(), name, {}));
+  TRY_ASSIGN(const auto here, members_.of(name, {}));
   for (const LiveMember& m : here)
     if (m.record.is_static)
       return fail(

@@ -475,7 +475,7 @@ void GroupSeat::retain(const std::vector<OffsetChange>& offsets) {
   options.timeout_ms = kRetainSilenceMs;
   if (const auto server = client::connect_local(store_.env().fs, store_.root(), std::move(options));
       server && *server)
-    (void)client::retain_offsets(**server, who, offsets);
+    (void)client::retain_offsets(**server, {{who, offsets}});
 }
 
 Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const TopicPartition& at,

@@ -77,9 +77,7 @@ std::vector<std::string> client_ids_in(KafkaBackend& backend, const std::string&
 
 Result<std::map<TopicPartition, OffsetValue>> offsets_before_join(KafkaBackend& backend,
                                                                   const std::string& group) {
-  const auto ask = [&](client::Connection& server) {
-    return client::fetch_offsets(server, group, false);
-  };
+  const auto ask = [&](client::Connection& server) { return client::fetch_offsets(server, group); };
   if (backend.capabilities().native()) return ask_group_coordinator(backend, group, ask);
   TRY_ASSIGN(const auto client, open_impatient_client(backend));
   TRY_ASSIGN(GroupRecord record,

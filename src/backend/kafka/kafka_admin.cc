@@ -322,8 +322,10 @@ class KafkaAdmin final : public Admin {
       out[group] =
           record ? verify_offsets(group, *record, updates.at(group).changes) : fail(record.error());
     }
-    for (const auto& [group, changes] : set)
-      if (out.at(group) && !retainer_.retain({group}, changes)) break;
+    std::vector<client::RepeatedCommit> repeats;
+    for (auto& [group, changes] : set)
+      if (out.at(group)) repeats.push_back({{group}, std::move(changes)});
+    retainer_.retain(std::move(repeats));
     return out;
   }
 

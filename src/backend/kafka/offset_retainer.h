@@ -4,6 +4,8 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "client/group_calls.h"
@@ -20,13 +22,13 @@ class OffsetRetainer {
  public:
   explicit OffsetRetainer(KafkaBackend& backend) : backend_(backend) {}
 
-  /// Tries once, for a few seconds at most, even after a signal. Only --verbose shows a failure.
-  /// Returns false if the cluster did not answer.
-  bool retain(const client::Committing& who, const std::vector<OffsetChange>& offsets);
+  /// Tries once, even after a signal, and gives up if the cluster takes a few seconds. Only
+  /// --verbose shows a failure.
+  void retain(std::vector<client::RepeatedCommit> commits);
 
  private:
-  [[nodiscard]] Result<kafka::ErrorCode> send(const client::Committing& who,
-                                              const std::vector<OffsetChange>& offsets);
+  [[nodiscard]] Result<void> send(std::span<const client::RepeatedCommit> commits);
+  void report(const std::string& group, const Error& error) const;
 
   KafkaBackend& backend_;
   std::shared_ptr<remote::Session> session_;

@@ -91,6 +91,16 @@ Result<void> add_fetched(client::Connection& coordinator, const std::vector<std:
 
 }  // namespace
 
+Result<std::map<std::string, std::int32_t>> group_coordinators(
+    Session& session, const std::set<std::string>& groups) {
+  TRY_ASSIGN(const auto found, find_coordinators(session, groups));
+  std::map<std::string, std::int32_t> out;
+  for (const auto& [node, names] : found)
+    for (const std::string& name : names)
+      out[name] = node;
+  return out;
+}
+
 std::map<std::string, Result<FetchedGroup>> fetch_groups(const ClientOptions& options,
                                                          const std::set<std::string>& groups) {
   std::map<std::string, Result<FetchedGroup>> out;

@@ -2,6 +2,7 @@
 /// What librdkafka cannot do for consumer groups: list them while a broker is away, ask for many
 /// in one request, and in older versions describe those of the consumer protocol (KIP-848).
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -11,6 +12,13 @@
 #include "client/group_calls.h"
 
 namespace spool::remote {
+
+class Session;
+
+/// Returns the node that coordinates each group, with one request. It leaves out forbidden groups,
+/// and all groups before Kafka 3.0.
+[[nodiscard]] Result<std::map<std::string, std::int32_t>> group_coordinators(
+    Session& session, const std::set<std::string>& groups);
 
 /// The consumer groups of either protocol, with their states.
 [[nodiscard]] Result<std::map<std::string, std::string>> list_consumer_groups(
