@@ -46,5 +46,14 @@ def test_a_failed_first_run_commits_its_starts(root):
         equal(run("groups export g"), ["t,0,0", "t,1,0"])
 
 
+def test_a_first_run_on_an_empty_topic_commits_its_start(root):
+    for run in both(root):
+        run("topics create t")
+        run("consume t -g g")
+        run("produce t --value a")
+        run("topics trim t -o end -y")
+        run("consume t -g g", 1)
+
+
 if __name__ == "__main__":
     main(globals())
