@@ -105,7 +105,7 @@ def test_stage_is_repaired(root):
 def test_offsets_alone_are_repaired(root):
     cluster = Cluster(root, repairs=1)
     cluster.check_repaired(*STAGE, "--pipe", "sed d", stored=b"")
-    equal(spool(cluster.log, "consume", "in", "-g", "g"), b"")
+    equal(spool(cluster.log, "consume", "in", "-g", "g", "--peek"), b"")
 
 
 def test_next_run_repairs_after_a_timeout(root):

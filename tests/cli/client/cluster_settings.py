@@ -26,7 +26,7 @@ def test_precedence(root):
     equal((status, out, err.count(b"ignoring property group.id=billing")), (0, lines(3), 1))
     equal(spool(log, "groups", "list"), b"debug\n")
     assert remote(automatic, "consume", "t", "-g", "jobs", "--exec", "false")[0] != 0
-    equal(remote("", "consume", "t", "-g", "jobs")[1], lines(3))
+    equal(remote("", "consume", "t", "-g", "jobs", "--peek")[1], lines(3))
 
     produce = ["produce", "u", "--value", "x", "--report"]
     equal(remote("topic.request.required.acks=0", *produce, "--acks", "all")[:2], (0, b"0 0\n"))

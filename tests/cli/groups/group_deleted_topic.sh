@@ -28,7 +28,7 @@ seq 1000 | spool produce w
 mkfifo pipe
 start sh -c 'exec spool consume v w -g h >pipe 2>err'
 exec 7<pipe
-eventually 30 unread 7 $((2 * $(seq 1000 | wc -c)))
+eventually 30 unread 7 $((2 * $(seq 1000 | wc -c) - 5)) # the last record is held back
 spool topics delete v -y
 cat <&7 >shown
 exec 7<&-

@@ -62,7 +62,8 @@ spool reset-offsets -q -g 'my app 2' -t t --to-offset 4 >plan
 run spool reset-offsets --all-groups --from-file plan --export
 expect_out 'my app 2,t,0,4\n'
 
-spool replay t --to-topic copy --resume clean
+spool replay t --to-topic copy --resume resume
+mv resume clean
 for encoding in UTF-8 UTF-16LE; do
 	printf '\357\273\277t 0 8\r\nt 0 8\r' | iconv -f UTF-8 -t $encoding >offsets
 	run spool consume t --offsets-file offsets

@@ -3,6 +3,7 @@
 
 import os
 import random
+import re
 import struct
 
 import search_path  # noqa: F401
@@ -35,13 +36,14 @@ class Site:
         self.offsets = self.rand.sample(range(0, RECORDS, 5), RECORDS // 5)
         self.owner = {}  # by group; absent if it has no offset
         self.undo = {}  # the owner at each machine's undo point of each group
+        self.left = {}  # the offsets after the move that set that point
         self.judged = set()
 
     def move(self, machine, group, command, owner):
         before = self.run(f"groups export {group}", None)
         self.run(command)
-        if self.run(f"groups export {group}", None) != before:
-            self.undo[machine, group] = self.owner.get(group)
+        if (after := self.run(f"groups export {group}", None)) != before:
+            self.undo[machine, group], self.left[machine, group] = self.owner.get(group), after
         self.owner[group] = owner
 
     def step(self):
@@ -71,7 +73,11 @@ class Site:
             if not same:
                 self.move(machine, group, f"groups copy {other} {group}", seen_here(self.owner[other]))
         elif action == "undo" and self.undo.get((machine, group)):
-            self.move(machine, group, f"reset-offsets -g {group} --undo -y", seen_here(self.undo[machine, group]))
+            command = f"reset-offsets -g {group} -y --undo"
+            if self.run(f"groups export {group}", None) != self.left[machine, group]:
+                self.run(command, 4)
+                command += re.search(r"anyway.* --undo(=\d+)", self.run.said)[1]
+            self.move(machine, group, command, seen_here(self.undo[machine, group]))
         elif action == "delete" and owner:
             self.move(machine, group, f"groups delete {group}", None)
 

@@ -148,14 +148,14 @@ def test_a_stage_merges_partitions_in_silence(root):
 def test_an_undo_warns_only_of_records_that_were_read(root):
     call = shop(root)
 
-    def undo_repeats():
-        return "twice" in call("reset-offsets -g total --undo").stderr
+    def undo_repeats(move=""):
+        return "twice" in call(f"reset-offsets -g total --undo{move}").stderr
 
     spool(root, "produce", "priced", input=RECORDS)
     call("reset-offsets -g total -t priced --shift-by 2 -y")
     equal(undo_repeats(), False)
     call("consume priced -g total --to totals --pipe cat")
-    equal(undo_repeats(), True)
+    equal(undo_repeats("=1"), True)
     call("reset-offsets -g total -t priced --to-earliest -y")
     call("reset-offsets -g total -t priced --to-latest -y")
     equal(undo_repeats(), True)
@@ -197,7 +197,8 @@ def test_many_groups_share_requests(root):
     client = Client(server)
     for n in range(300):
         commit(client, f"g{n}", "orders", f"spool.to=out{n} spool.at={n}")
-    Server.running.append(subprocess.Popen([SPOOL, "-d", root, "consume", "totals", "-g", "load", "-f"]))
+    Server.running.append(subprocess.Popen([SPOOL, "-d", root, "consume", "totals", "-g", "load", "-f",
+                                            "--exec", "true"]))
     native, librdkafka = caller("-b", proxy.address), caller("-b", proxy.address, native="off")
     eventually("a member", lambda: rows(native)["load"]["members"] == 1)
     equal(rows(native, "--regex", "g.*"), rows(local, "--regex", "g.*"))

@@ -26,7 +26,7 @@ def test_deleted_offset(root):
             equal(run(f"consume t --reset error {more}", 1), [])
             assert "offsets 1 to 2 were deleted" in run.said and "--reset earliest" in run.said, run.said
         for more in "-g a --reset earliest", "-g b --reset latest":
-            equal(run(f"consume t {more}"), ["3"])
+            equal(run(f"consume t {more}", 1), ["3"])
             assert "warning: t-0: offsets 1 to 2 were deleted" in run.said, (more, run.said)
         equal(run("consume t -g level --reset error"), ["3"])
 
@@ -38,8 +38,9 @@ def test_only_a_marker_is_deleted(root):
         run("consume t -g stage --to out --exec cat")
         run("produce t", text="new\n")
         run("topics trim t -o 2 -y")
-        for group in "plain", "stage":
-            equal(run(f"consume t -g {group} --reset error"), ["new"])
+        equal(run("consume t -g plain --reset error"), ["new"])
+        run("consume t -g stage --to out --exec cat --reset error")
+        equal(run("consume out"), ["old", "new"])
 
 
 def check_added_partition(run, reset):

@@ -195,8 +195,8 @@ def test_lag_checks_after_a_loss(root):
         for options, status in ("", 0), ("--max-lag 9", 1), ("--max-lag-time 1h", 1):
             equal(json.loads("".join(run(f"groups describe -J {options}", status)))[0]["lag"], 1)
             assert "3 offsets were deleted before group 'g' read them" in run.said, run.said
-        run("consume t -g g --name j")
-        equal(states(run), {"j": "LOST"})
+        run("consume t -g g --name j", 1)
+        equal(states(run), {"j": "FAILING"})
         run("consume t -g g --name j")
         equal(states(run), {"j": "LOST"})  # for an hour
 
@@ -226,10 +226,10 @@ def test_a_worker_that_fails_at_once_has_lag(root):
     for run in both(root):
         run("produce t", text="1\n2\n")
         run("consume t -g trial -c 1 --exec false", 1)
-        equal(run("reset-offsets --all-groups --all-topics --to-current --export", None), [])
+        equal(run("reset-offsets --all-groups --all-topics --to-current --export"), ["trial,t,0,0"])
         run("consume t -g g --exec false", 1)
-        run("groups describe --max-lag 1", 1)
-        equal(run("consume t -g g"), ["1", "2"])
+        run("groups describe g --max-lag 1", 1)
+        equal(run("consume t -g g --exec cat"), ["1", "2"])
 
 
 main(globals())

@@ -101,7 +101,7 @@ def test_a_loss_outlasts_the_next_runs(root):
     run(job)
     run("produce t", text="2\n3\n")
     run("topics trim t -o end -y")
-    run(job)
+    run(job, 1)
     for minutes, state in (0, "LOST"), (58, "LOST"), (3, "OK"):
         run("produce t", text="4\n")
         run(job)

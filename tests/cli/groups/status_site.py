@@ -127,7 +127,10 @@ def break_each_way(site):
     site.later(13 * HOUR)
     site.expect(stage="NO_RESULTS")
     (run.folder / "bug").unlink()
-    site.repaired()
+    site.later(MINUTE)
+    site.expect(stage="DEAD_LETTERS")
+    run("consume clean.dlq -g app")
+    site.expect()
 
     site.later(27 * HOUR, but=("backup",))
     site.expect(backup="LATE")

@@ -84,7 +84,8 @@ def migration(address, local):
     new = Member(address, "mixed")
     balanced([classic, new], 3)
     assert kind() == ConsumerGroupType.CONSUMER
-    with subprocess.Popen([SPOOL, "consume", "t", "-g", "mixed", "-f", *local], stdout=subprocess.DEVNULL) as process:
+    with subprocess.Popen([SPOOL, "consume", "t", "-g", "mixed", "-f", "--commit", "written", *local],
+                          stdout=subprocess.DEVNULL) as process:
         try:
             balanced([classic, new], 2)
             classic.commit(2), new.commit(2)

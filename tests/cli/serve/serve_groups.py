@@ -268,7 +268,7 @@ def test_beside_a_member_of_the_network(root):
     for name in (b"process %d" % a.process.pid, b"test at 127.0.0.1", b"nothing was changed"):
         assert name in refused.stderr, refused.stderr
     spool(log, "groups", "delete", "g", status=4)
-    alone = subprocess.run([SPOOL, "consume", "-d", log, "t", "-g", "g", "-p", "1"],
+    alone = subprocess.run([SPOOL, "consume", "-d", log, "t", "-g", "g", "-p", "1", "--commit", "written"],
                            capture_output=True, check=False)
     equal((alone.returncode, alone.stdout), (4, b""))
     assert b"chosen partitions cannot join them" in alone.stderr, alone.stderr
@@ -601,7 +601,8 @@ def test_group_with_another_assignor(root):
     other = NetworkMember(server, "t", assignor="cooperative-sticky")
     other.enter()
     for place, status in ((("-d", log), 4), (("-b", f"127.0.0.1:{server.port}"), 1)):
-        done = subprocess.run([SPOOL, "consume", "t", "-g", "g", *place], capture_output=True, check=False)
+        done = subprocess.run([SPOOL, "consume", "t", "-g", "g", "--commit", "written", *place], capture_output=True,
+                              check=False)
         assert done.returncode == status and b"strategy=cooperative-sticky" in done.stderr, done
 
 

@@ -128,6 +128,7 @@ def source_was_trimmed():
     add(4, 6)
     run("spool topics trim src -o 5 -y")
     stops(COPY + " --strict").hint("without --strict")
+    stops(COPY).hint("retention")
     run(COPY)
     assert stored() == [*numbers(1, 3), "6"]
 

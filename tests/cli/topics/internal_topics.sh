@@ -37,11 +37,11 @@ run spool produce -J <in
 expect_status 5
 expect_err_has 'line 2' '__consumer_offsets'
 run spool consume t -o 3
-expect_out '4\n'
+expect_out ''
 printf '{"topic":"__consumer_offsets","value":"5"}\n{"topic":"t","value":"6"}\n' >in
 run spool produce -J --on-bad skip <in
 expect_status 0
-run spool consume t -o 4
+run spool consume t -o 3
 expect_out '6\n'
 
 run spool produce __mine --value x

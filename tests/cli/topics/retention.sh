@@ -30,20 +30,21 @@ run spool topics verify logs
 expect_ok
 grep -v '^KIND' out && fail 'verify found something'
 
-# A group whose next record is gone goes on at the start, and is told.
+# A group whose next record is gone goes on at the start, and that run fails.
 run spool topics create lag -c retention.bytes=1048576
 seq 1 10 | spool produce lag
 run spool consume lag -g g -c 5
 expect_out '1\n2\n3\n4\n5\n'
 seq 11 400000 | spool produce lag --fsync never
-spool consume lag -g g -c 1 >out 2>err
+run spool consume lag -g g -c 1
+expect_status 1
 first=$(spool topics offsets lag --at start | cut -d ' ' -f 3)
 expect_eq $((first + 1)) "$(cat out)" 'the first record that is there'
 expect_err_has "lag-0: offsets 5 to $((first - 1)) were deleted; reading starts at $first"
 
 # By age: what is older than an hour goes with the next append, also where no segment is full.
 echo old | spool produce aged --timestamp 2h
-run spool topics alter aged -c retention.ms=3600000
+run spool topics alter aged -c retention.ms=3600000 -y
 echo new | spool produce aged
 expect_eq new "$(spool consume aged)" 'of all'
 
