@@ -101,7 +101,7 @@ kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143
 exec 8>&-
-expect_eq '' "$(spool groups export -b "$b" acks)" committed
+expect_eq t,0,0 "$(spool groups export -b "$b" acks)" committed
 spool topics delete -b "$b" t -y 2>deleting
 
 # What is trimmed before it is read is passed over.

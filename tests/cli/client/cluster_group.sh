@@ -52,15 +52,15 @@ run spool consume -b "$b" steps -g steps $steps
 expect_ok
 expect_out ''
 
-# A reader that goes ends it: what he took is committed, and the group has no member.
+# A reader that exits ends it: its last read is not committed, and the group has no member.
 yes "$(printf '%099d' 1)" | head -n 10000 | spool produce -b "$b" left
 env --default-signal=PIPE spool consume -b "$b" left -g left 2>left.err | head -c 200 >taken
 member_left() {
 	spool groups describe -b "$b" left >out 2>err
-	! grep -q 'spool-' out && [ "$(spool groups export -b "$b" left)" = left,0,2 ]
+	! grep -q 'spool-' out && [ "$(spool groups export -b "$b" left)" = left,0,0 ]
 }
 eventually 20 member_left
-grep -q 'warning: .* committed left-0 up to offset 2' left.err || fail 'the early exit is not reported'
+grep -q "warning: .* group 'left' has not moved" left.err || fail 'the early exit is not reported'
 
 # A file of offsets knows a topic that was made again under its name.
 seq 5 | spool produce -b "$b" n
@@ -82,8 +82,14 @@ for how in '' '-c 34'; do
 	sort -n out | cmp - want || fail "not each record once: $how"
 done
 
-# --commit end: all that is printed, though the pipe's reader has not taken it; after a signal what
-# he has taken.
+# Reads two of three records, and comes back for a part of the last one.
+take_two() {
+	head -c 200 <&7 >taken
+	eventually 30 unread 7 100
+	head -c 50 <&7 >taken
+}
+# --commit end commits all that is printed, even if the pipe's reader has not taken it. After a
+# signal it commits what the reader has come back after.
 printf '%099d\n' 1 2 3 | spool produce -b "$b" end
 mkfifo pipe
 exec 7<>pipe
@@ -92,7 +98,7 @@ expect_ok
 head -c 300 <&7 >taken
 expect_eq 'end,0,3' "$(spool groups export -b "$b" untaken)" 'committed'
 start spool consume -b "$b" end -f -g taken --commit end >pipe
-head -c 200 <&7 >taken
+take_two
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143
@@ -125,11 +131,11 @@ spool consume -b "$b" end -f -g stopped >pipe 2>said &
 reader=$!
 pids="$pids $reader"
 exec 7<pipe
-head -c 100 <&7 >taken
+take_two
 eventually 30 sh -c "spool groups export -b $b stopped 2>/dev/null | grep -q ',[1-9][0-9]*\$'"
 eventually 30 idle "$reader"
 freeze "$server"
-head -c 200 <&7 >taken
+head -c 50 <&7 >taken
 sleep 0.5
 kill -TERM "$reader"
 finish "$reader" 30
