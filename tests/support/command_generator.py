@@ -37,6 +37,8 @@ INVALID = [
     "topics trim $A -p 9 -o 1 -y", "groups describe ${P}missing", "groups delete ${P}missing",
     "groups copy ${P}missing $G", "groups delete-offsets ${P}missing -t $A", "reset-offsets -g $G -t $A:9 --to-latest",
     "reset-offsets -g $G -t ${P}missing --to-latest", "reset-offsets -g $G -t $A --to-latest --to-earliest",
+    "consume $A --lookup t ${P}missing --jq '$t[$key]'", "consume $A --lookup t $A --jq '$t'",
+    "consume $A --slurpfile t no-such-file --jq '$t'", "consume $A -g $G --to $OUT'*'",
 ]
 
 
@@ -246,6 +248,25 @@ class Generator:
             yield from [step, step] if resume else [step]
             yield Step(f"spool consume ${{P}}{name} -F '%k %V %v %h\\n'", "sorted_lines")
 
+    def join(self):
+        """A table that lacks some keys stops a run that reads one partition, unless the program has a default."""
+        source, single = self.source()
+        name = f"join{self.random.randrange(10**6)}"
+        rows = words(*(f"{key}:{self.number()}" for key in self.random.sample(KEYS, 3)))
+        yield Step(f"printf '%s\\n' {rows} | tee {name} | spool produce ${{P}}{name} -K:", writes=True)
+        lookup = f"--lookup t ${{P}}{name}"
+        option, row = self.pick(
+            (lookup, "$t[$key] // 0"), (lookup, "$t[$key]" if single else "$t[$key]?"),
+            (f"--rawfile t {name}", '$t | contains($key // "-")'), (f"--slurpfile t {name}.json", "$t[0]"))
+        command = words(f"cut -d: -f2 {name} >{name}.json; spool consume", source, option)
+        if self.chance(0.5):
+            yield Step(f"{command} --jq '[$offset, ({row})]' -F '%t %p %v\\n'", "by_partition")
+            return
+        program = f'select($value != null) | {{topic: "\\($to)-\\($partition)", value: [{row}]}}'
+        yield Step(f"{command} -g ${{P}}{name} -J --to ${{P}}{name}'-*' --arg to ${{P}}{name} --jq '{program}'",
+                   offsets=f"spool groups export ${{P}}{name}", writes=True)
+        yield Step(f"spool consume --include ${{P}}{name}'-.*' -F '%t %k %v\\n'", "sorted_lines")
+
     def inspect_topics(self):
         topic = self.topic()
         yield self.pick(
@@ -319,7 +340,7 @@ def generate(seed, length):
     g = Generator(seed)
     weights = {g.produce: 6, g.abort: 1, g.consume: 10, g.consume_and_commit: 10, g.follow: 2, g.replay: 3,
                g.inspect_topics: 2, g.change_topic: 4, g.manage_groups: 3, g.reset_offsets: 3, g.invalid: 3,
-               g.library: 5}
+               g.library: 5, g.join: 2}
     steps = list(g.produce("$A"))
     while len(steps) < length:
         steps += g.random.choices(list(weights), weights.values())[0]()
