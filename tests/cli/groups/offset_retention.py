@@ -8,9 +8,9 @@ import struct
 import time
 
 import search_path  # noqa: F401
-from fault_proxy import FaultProxy, drop_request
+from fault_proxy import FaultProxy, drop_request, drop_response
 from harness import Client, Server, equal, eventually, main
-from protocol_numbers import OFFSET_COMMIT
+from protocol_numbers import END_TXN, OFFSET_COMMIT
 from raw_requests import commit
 from shell import Shell
 from wire_fields import Fields
@@ -52,6 +52,25 @@ def test_who_repeats(root):
         repeats.clear()
         run(line, status)
         equal((line, repeats), (line, wanted))
+
+
+def test_a_reset_of_many_groups_repeats_each(root):
+    run, _, repeats = proxied(root)
+    run("reset-offsets --all-groups --from-file - -y", text="".join(f"g{n},t,0,1\n" for n in range(70)))
+    equal(repeats, [(False, 10)] * 70)
+
+
+def test_a_transaction_in_doubt_is_not_overwritten(root):
+    run, proxy, repeats = proxied(root)
+    run("consume t -g g --to out -c 1")
+    repeats.clear()
+    note = proxy.fault
+    proxy.fault = lambda request: drop_response(request) if request.key == END_TXN else note(request)
+    run.start("consume t -g g --to out -f", "said")
+    eventually("the commit", lambda: run("groups export g") == ["t,0,3"])
+    Server.running[-1].terminate()
+    Server.running[-1].wait()
+    equal((repeats, run("groups export g")), ([], ["t,0,3"]))
 
 
 def test_a_static_consumer_leaves_a_later_commit_alone(root):

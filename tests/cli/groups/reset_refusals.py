@@ -47,6 +47,18 @@ def test_a_bare_undo_needs_the_group_where_the_move_left_it(root):
             equal(offsets(run), [6, 6])
 
 
+def test_an_undo_point_without_a_history_is_applied(root):
+    run = Shell(root)
+    run("produce t", text="x\n" * 6)
+    run("consume t -g g -c 5")
+    run("reset-offsets -g g -t t --to-offset 1 -y")
+    run("consume t -g g -c 1")
+    (history,) = run.folder.rglob("spool.history.*")
+    history.unlink()
+    run("reset-offsets -g g --undo -y")
+    equal(offsets(run), [5])
+
+
 def test_a_position_beyond_the_log_skips_nothing(root):
     for run in both(root):
         run("produce t --transaction", text="x\n" * 3)
