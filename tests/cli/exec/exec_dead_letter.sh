@@ -45,7 +45,7 @@ spool topics create keyed --config cleanup.policy=compact -q
 run spool consume t -g keyed --exec false --dead-letter keyed
 expect_status 5
 expect_err_has "cannot write to 'keyed'" 't-0 is not committed from offset 0'
-expect_eq 3 "$(spool consume t -g keyed | wc -l)"
+expect_eq 3 "$(spool consume t -g keyed --peek | wc -l)"
 
 serve_cluster "$D"
 check served -d "$D"

@@ -24,7 +24,7 @@ seq 1 4 39 | cmp - k1.order
 run spool consume in -g fails -j 4 --exec 'test "$SPOOL_OFFSET" != 6 && cat'
 expect_status 1
 seq 0 5 | cmp - out
-expect_eq 6 "$(spool consume in -g fails -c 1)"
+expect_eq 6 "$(spool consume in -g fails --peek -c 1)"
 
 printf '{"key":%s,"value":"v","timestamp":7}\n' '"a b"' null '{"base64":"AA=="}' | spool produce keys -J
 run env SPOOL_KEY=stale spool consume keys -q --retries 1 --retry-delay 1ms --exec '
@@ -66,7 +66,7 @@ eventually 30 test -e running
 kill "$pid"
 touch go
 finish "$pid" 30
-expect_eq 2 "$(spool consume slow -g grace -c 1)"
+expect_eq 2 "$(spool consume slow -g grace --peek -c 1)"
 start spool consume slow --exec 'setsid sh -c "echo \$\$ >daemon; exec sleep 600" & sleep 600 & echo $! >child; wait'
 eventually 30 test -s child -a -s daemon
 pids="$pids $(cat daemon)"
@@ -85,7 +85,7 @@ gone "$(cat child)" || fail 'the job outlived spool'
 run sh -c 'trap "" XFSZ; ulimit -f 4000; exec spool consume slow -g full --to full --exec "seq 2000000 || true"'
 expect_status 1
 expect_err_has "cannot buffer the command's output"
-expect_eq 1 "$(spool consume slow -g full -c 1)"
+expect_eq 1 "$(spool consume slow -g full --peek -c 1)"
 
 for options in '' --stream; do
 	for _ in $(seq 12); do
@@ -109,4 +109,4 @@ seq 100000 | spool produce many
 mkfifo acks
 # shellcheck disable=SC2094  # a FIFO
 spool consume many -g acks --ack-fd 3 -F '%t %p %o\n' 3<acks | cat >acks
-expect_eq '' "$(spool consume many -g acks)"
+expect_eq '' "$(spool consume many -g acks --peek)"

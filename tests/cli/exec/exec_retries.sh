@@ -60,10 +60,10 @@ kill "$pid"
 finish "$pid" 30
 expect_status 143
 expect_eq 0 "$(records none)"
-expect_eq 4 "$(spool consume t -g kept | wc -l)"
+expect_eq 4 "$(spool consume t -g kept --peek | wc -l)"
 
 # A long delay does not hold up a rebalance.
 start spool consume t -g moved --exec false --retries 1 --retry-delay 1h 2>delayed
 eventually 30 grep -q retrying delayed
-run timeout 60 spool consume t -g moved -p 0
+run timeout 60 spool consume t -g moved -p 0 --exec cat
 expect_out '1\n2\n3\n4\n'

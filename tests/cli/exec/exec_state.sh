@@ -53,7 +53,7 @@ check() {
 	expect_eq '1 2 3 4 6|5' "$(paste -s -d ' ' rows)|$(spool consume rows.dead)"
 	expect_eq rows,0,6 "$(spool groups export second)"
 	spool consume rows -g each --batch 2 --commit each --exec 'spool groups export each 2>/dev/null; cat >/dev/null' >out
-	expect_out 'rows,0,2\nrows,0,4\n'
+	expect_out 'rows,0,0\nrows,0,2\nrows,0,4\n'
 	run spool consume rows -g second --offsets-from true --exec cat
 	expect_err_has 'has no line for rows-0'
 	run spool consume rows -g third --offsets-from 'cat position' --exec cat

@@ -114,7 +114,7 @@ expect_eq 3 "$(spool consume jq.dlq)"
 
 # What the reader leaves in the pipe is not committed.
 spool consume in -g unread -c 9 --stream --exec cat | { read -r _ || :; }
-[ "$(spool consume in -g unread -c 1)" -le 2 ] || fail "unread results were committed"
+[ "$(spool consume in -g unread --peek -c 1)" -le 2 ] || fail "unread results were committed"
 
 stream complaint 'while read -r n; do [ "$n" = 2 ] && mkdir once 2>/dev/null && echo boom && exit 1; echo "$n"; done' \
 	in -c 3 --retries 1 --retry-delay 1ms

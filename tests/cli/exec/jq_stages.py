@@ -96,7 +96,7 @@ def test_schema_types_reach_the_program(root):
         equal(run(f"consume {target}"), want)
     run(f"consume in -g e --to e {schema} --to-value-schema m.proto:M --jq '.n = 3 | del(.parts)'")
     run(f"consume e -g k --to k {schema} --key-from '.net_cents + .n'")
-    equal(run(f"consume k {schema} -K ' '"), ['8 {"netCents":"5","n":3}'])
+    equal(run(f"consume k {schema} -K ' '"), ['8 {"netCents":"5","parts":[],"n":3}'])
     edit = f"{schema} --jq 'with_entries(select(.key != \"parts\"))'"
     run(f"consume in -g w --to w {edit} --key-from '.net_cents * 2 + .n'")
     equal(run("consume w -F %k") + run(f"consume in {edit} -F '%v{{.net_cents * 2 + .n}}'"), ["10", "10"])
