@@ -349,12 +349,12 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, from_.engine.reporter));
   RecordCounters& counters = *from_.engine.counters;
   RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, counters);
-  std::map<std::string, std::vector<PartitionReader*>> topics;
+  ReadersByTopic topics;
   for (PartitionReader& r : readers)
     topics[r.at().topic].push_back(&r);
+  TRY_ASSIGN(SkipsByTopic skips, start_near_end(*ends.consumer, topics, read, decoder, counters));
   for (const auto& [name, partitions] : topics) {
-    TRY_ASSIGN(std::int64_t surplus,
-               start_near_end(*ends.consumer, partitions, read, decoder, counters));
+    std::int64_t surplus = skips[name];
     for (PartitionReader* r : partitions)
       r->end = r->fetcher->last_stable;
     TimeMerge merge = merge_by_time(partitions, read, decoder);

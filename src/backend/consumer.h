@@ -225,9 +225,16 @@ class Consumer {
   };
   [[nodiscard]] virtual Result<void> load_offsets(const std::vector<Fetcher*>& fetchers,
                                                   OffsetsQuery query) = 0;
-  /// The first record of each at or after `time`, else its end.
-  [[nodiscard]] virtual Result<PartitionOffsets> offsets_for_time(
-      const std::vector<Fetcher*>& fetchers, TimestampMs time) = 0;
+  using PartitionTimes = std::vector<std::pair<Fetcher*, TimestampMs>>;
+  /// Returns the first record of each partition at or after its time, else its end.
+  [[nodiscard]] virtual Result<PartitionOffsets> offsets_for_times(const PartitionTimes& times) = 0;
+  [[nodiscard]] Result<PartitionOffsets> offsets_for_time(const std::vector<Fetcher*>& fetchers,
+                                                          TimestampMs time) {
+    PartitionTimes times;
+    for (Fetcher* fetcher : fetchers)
+      times.emplace_back(fetcher, time);
+    return offsets_for_times(times);
+  }
 
   /// Marks fetchers ready, without blocking. True if topics or partitions may have been added.
   [[nodiscard]] virtual Result<bool> poll() = 0;

@@ -102,7 +102,11 @@ class KafkaBackend final : public Backend {
   /// The offsets at a time, remote::kAtStart or remote::kAtEnd. `stable`: the end is the last
   /// stable offset rather than the high watermark.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
-      const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable);
+      const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable) {
+    return list_offsets(remote::all_at(partitions, when), stable);
+  }
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
+      const remote::OffsetsWanted& wanted, bool stable);
   /// The start is read first and the last stable offset last, so that a record that has just
   /// arrived is not taken for an open transaction.
   [[nodiscard]] Result<remote::LogBounds> list_bounds(const std::vector<TopicPartition>& partitions,

@@ -250,9 +250,8 @@ Result<std::vector<TopicInfo>> RdkafkaReads::metadata(const std::optional<std::s
 
 /// librdkafka asks for one topic, or for all.
 std::map<std::string, TopicInfo> RdkafkaReads::find_topics(const std::vector<std::string>& names) {
-  constexpr std::size_t kTopicsInTurnMax = 8;
   std::map<std::string, TopicInfo> out;
-  if (names.size() <= kTopicsInTurnMax) return out;
+  if (names.size() <= remote::Client::kTopicsInTurnMax) return out;
   for (TopicInfo& topic : metadata(std::nullopt).value_or(std::vector<TopicInfo>()))
     if (!topic.partitions.empty()) out.emplace(topic.name, topic);
   return out;

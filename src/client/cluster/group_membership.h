@@ -44,8 +44,8 @@ class GroupMembership {
  public:
   virtual ~GroupMembership() = default;
 
-  /// Announces a topic of the next subscribe(), which may then join sooner.
-  virtual void expect_topic(const std::string& /*name*/) {}
+  /// Announces the new topics of the next subscribe(), which may then join sooner.
+  virtual void expect_topics(const std::vector<std::string>& /*names*/) {}
   /// Whether it takes a new member to subscribe to a topic that was deleted and created again.
   [[nodiscard]] virtual bool remembers_topics() const { return false; }
   /// Another connection was refused its login, so waiting for the coordinator is futile.

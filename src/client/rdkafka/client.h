@@ -83,6 +83,8 @@ class Client {
   [[nodiscard]] std::int32_t controller();
   /// Whether the cluster answers, but for a second names none of its brokers as the controller.
   [[nodiscard]] bool lacks_controller();
+  /// For more topics than this, one request for all topics of the cluster is cheaper.
+  static constexpr std::size_t kTopicsInTurnMax = 8;
   /// Of one topic, or of all. Errc::kNotFound for one that is not there; else as reach().
   [[nodiscard]] Result<Metadata> metadata(const std::optional<std::string>& topic);
   /// The offsets of the first records at or after a time, or kAtStart, kAtEnd; where there is no

@@ -117,6 +117,13 @@ Result<GroupIdentity> GroupReader::identity() {
   return out;
 }
 
+/// librdkafka delays the join until it has the topics' metadata.
+void GroupReader::expect_topics(const std::vector<std::string>& names) {
+  if (names.size() > Client::kTopicsInTurnMax) return (void)client_->metadata(std::nullopt);
+  for (const std::string& name : names)
+    (void)client_->metadata(name);
+}
+
 Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {
   const std::set<std::string> wanted(topics.begin(), topics.end());
   if (std::exchange(topics_, wanted) != wanted) stable_ = false;

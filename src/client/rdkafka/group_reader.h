@@ -36,8 +36,7 @@ class GroupReader final : public GroupMembership {
   GroupReader(const GroupReader&) = delete;
   GroupReader& operator=(const GroupReader&) = delete;
 
-  /// librdkafka delays the join until it has the topic's metadata.
-  void expect_topic(const std::string& name) override { (void)client_->metadata(name); }
+  void expect_topics(const std::vector<std::string>& names) override;
   bool remembers_topics() const override { return caches_topic_ids(*client_); }
   void note_refused_login(const Error& error) override { client_->note_problem(error); }
   Result<void> subscribe(const std::vector<std::string>& topics) override;

@@ -24,6 +24,9 @@ constexpr std::int64_t kSearchStep = 1024;
 constexpr std::size_t kSearchPeers = 16;
 /// A broker also sends what follows a block, so longer steps download less twice.
 constexpr std::int64_t kClusterStepGrowth = 4;
+/// A longer tail is not fetched before its topic's turn, since it would take memory from the
+/// others.
+constexpr std::int64_t kShortTailOffsets = 1000;
 
 std::int64_t first_kept(std::int64_t partitions) {
   return std::max(kTailKept / partitions, kTailKeptMin);
@@ -33,9 +36,10 @@ std::int64_t first_kept(std::int64_t partitions) {
 /// Selecting a record moves the start of the PartitionReader back to it.
 class BackwardReader final : public RecordTimes {
  public:
-  /// Without a `decoder`, every record matches. At most `count` matches will be selected.
-  BackwardReader(PartitionReader& reader, std::int64_t count, std::int64_t partitions,
-                 RecordDecoder* decoder)
+  /// Without a `decoder`, every record matches. At most `count` matches will be selected, and
+  /// probably `share`. The memory is divided among the `partitions` of all topics.
+  BackwardReader(PartitionReader& reader, std::int64_t count, std::int64_t share,
+                 std::int64_t partitions, RecordDecoder* decoder)
       : reader_(reader),
         log_(*reader.fetcher),
         decoder_(decoder),
@@ -43,7 +47,7 @@ class BackwardReader final : public RecordTimes {
         kept_(decoder != nullptr ? std::min(first_kept(partitions), kSearchStep)
                                  : first_kept(partitions)),
         kept_max_(first_kept(partitions) * kTailGrowthMax),
-        step_(first_step(count / partitions)),
+        step_(first_step(share)),
         stable_end_(log_.last_stable),
         from_(reader.start),
         unscanned_end_(std::min(log_.last_stable, reader.until)) {
@@ -191,24 +195,36 @@ class BackwardReader final : public RecordTimes {
   std::int64_t filtered_after_ = 0;
 };
 
-/// Moves the starts of a topic's readers back, until they cover its last `count` matches.
+/// Moves the starts of each topic's readers back, until they cover its last `count` matches. The
+/// topics take each step together, so that they share the requests to a cluster.
 class TailSearch {
  public:
-  TailSearch(const std::vector<PartitionReader*>& readers, std::int64_t count,
-             RecordDecoder* decoder)
+  struct Topic {
+    std::deque<BackwardReader> partitions;
+    std::int64_t selected = 0;
+    TimestampMs oldest{INT64_MAX};  ///< of the selected matches
+    bool may_scan = true;           ///< in the current step
+  };
+
+  TailSearch(const ReadersByTopic& readers, std::int64_t count, RecordDecoder* decoder)
       : count_(count) {
-    for (PartitionReader* reader : readers)
-      partitions.emplace_back(*reader, count, std::ssize(readers), decoder);
+    std::int64_t all = 0;
+    for (const auto& [name, partitions] : readers)
+      all += std::ssize(partitions);
+    for (const auto& [name, partitions] : readers)
+      for (PartitionReader* reader : partitions)
+        topics[name].partitions.emplace_back(*reader, count, count / std::ssize(partitions), all,
+                                             decoder);
   }
 
   /// Selects `count` matches, each time from the partition that ends with the greatest timestamp.
   /// If timestamps are in order, these are the result.
-  Result<void> select_newest() {
+  Result<void> select_newest(Topic& topic) {
     const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
       return a->recency() < b->recency();
     };
     std::priority_queue<BackwardReader*, std::vector<BackwardReader*>, decltype(is_older)> ends;
-    for (BackwardReader& partition : partitions) {
+    for (BackwardReader& partition : topic.partitions) {
       TRY_ASSIGN(const bool any, has_record(partition));
       if (any) ends.push(&partition);
     }
@@ -216,37 +232,42 @@ class TailSearch {
       BackwardReader* const newest = ends.top();
       ends.pop();
       if (const TimestampMs time = newest->last().timestamp; newest->select_last()) {
-        oldest_ = std::min(oldest_, time);
-        if (++selected == count_) break;
+        topic.oldest = std::min(topic.oldest, time);
+        if (++topic.selected == count_) break;
       }
       TRY_ASSIGN(const bool more, has_record(*newest));
       if (more) ends.push(newest);
     }
+    topic.may_scan = false;
     return {};
   }
 
   /// Selects the matches that an old record at the end of their partition has hidden. A match
   /// cannot be among the last if it precedes the first record that is newer than the oldest
-  /// selected one.
+  /// selected one of its topic.
   Result<void> select_hidden(Consumer& consumer) {
-    std::vector<Fetcher*> logs;
-    for (const BackwardReader& partition : partitions)
-      if (partition.has_last() || partition.may_scan()) logs.push_back(&partition.log());
-    if (logs.empty() || oldest_.value() < 0 || oldest_.value() == INT64_MAX) return {};
-    TRY_ASSIGN(const auto newer, consumer.offsets_for_time(logs, TimestampMs(oldest_.value() + 1)));
-    for (BackwardReader& partition : partitions)
-      if (const auto found = newer.find(partition.log().at); found != newer.end())
-        partition.stop_at(found->second);
-    for (BackwardReader& partition : partitions)
-      for (bool more = true; more;) {
-        TRY_ASSIGN(more, has_record(partition));
-        if (more && partition.select_last()) ++selected;
-      }
+    Consumer::PartitionTimes times;
+    for (auto& [name, topic] : topics) {
+      topic.may_scan = topic.oldest.value() >= 0 && topic.oldest.value() != INT64_MAX;
+      for (const BackwardReader& partition : topic.partitions)
+        if (topic.may_scan && (partition.has_last() || partition.may_scan()))
+          times.emplace_back(&partition.log(), TimestampMs(topic.oldest.value() + 1));
+    }
+    TRY_ASSIGN(const auto newer, consumer.offsets_for_times(times));
+    for (auto& [name, topic] : topics)
+      for (BackwardReader& partition : topic.partitions)
+        if (const auto found = newer.find(partition.log().at); found != newer.end())
+          partition.stop_at(found->second);
+    for (auto& [name, topic] : topics)
+      for (BackwardReader& partition : topic.partitions)
+        for (bool more = topic.may_scan; more;) {
+          TRY_ASSIGN(more, has_record(partition));
+          if (more && partition.select_last()) ++topic.selected;
+        }
     return {};
   }
 
-  std::deque<BackwardReader> partitions;
-  std::int64_t selected = 0;
+  std::map<std::string, Topic> topics;
 
  private:
   /// Scans until the partition has a record to select, and returns whether it has. On a cluster the
@@ -255,8 +276,10 @@ class TailSearch {
     while (partition.must_scan()) {
       std::vector<BackwardReader*> together{&partition};
       if (partition.log().on_cluster())
-        for (BackwardReader& other : partitions)
-          if (&other != &partition && other.may_scan()) together.push_back(&other);
+        for (auto& [name, topic] : topics)
+          for (BackwardReader& other : topic.partitions)
+            if (&other != &partition && topic.may_scan && other.may_scan())
+              together.push_back(&other);
       std::ranges::for_each(together, &BackwardReader::expect);
       for (BackwardReader* one : together)
         TRY(one->scan());
@@ -265,7 +288,6 @@ class TailSearch {
   }
 
   const std::int64_t count_;
-  TimestampMs oldest_{INT64_MAX};
 };
 
 }  // namespace
@@ -280,26 +302,43 @@ TimeMerge merge_by_time(std::vector<PartitionReader*> readers, const ConsumeOpti
           options.tail || options.last ? Ties::kFartherFromEnd : Ties::kLowerPartition};
 }
 
-Result<std::int64_t> start_near_end(Consumer& consumer,
-                                    const std::vector<PartitionReader*>& readers,
+Result<SkipsByTopic> start_near_end(Consumer& consumer, ReadersByTopic readers,
                                     const ConsumeOptions& options, RecordDecoder& decoder,
                                     RecordCounters& counters) {
+  SkipsByTopic skips;
   const auto count = options.tail ? options.tail : options.last;
-  if (!count) return std::max<std::int64_t>(options.from_nth.value_or(0) - 1, 0);
-  std::int64_t offsets = 0;
-  for (const PartitionReader* reader : readers)
-    offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
-  if (options.tail >= offsets) return 0;
-  TailSearch search(readers, *count, options.last ? &decoder : nullptr);
-  TRY(search.select_newest());
-  TRY(search.select_hidden(consumer));
-  for (BackwardReader& partition : search.partitions) {
-    if (search.selected < options.tail) partition.select_all();
-    const std::int64_t filtered = partition.finish(options.follow);
-    counters.count_read(filtered);
-    counters.filter(filtered);
+  if (!count) {
+    for (const auto& [name, partitions] : readers)
+      if (options.from_nth > 1) skips[name] = *options.from_nth - 1;
+    return skips;
   }
-  return std::max<std::int64_t>(search.selected - *count, 0);
+  std::erase_if(readers, [&](const auto& topic) {
+    std::int64_t offsets = 0;
+    for (const PartitionReader* reader : topic.second)
+      offsets += std::max<std::int64_t>(reader->fetcher->last_stable - reader->start, 0);
+    return options.tail >= offsets;
+  });
+  TailSearch search(readers, *count, options.last ? &decoder : nullptr);
+  for (auto& [name, topic] : search.topics)
+    TRY(search.select_newest(topic));
+  TRY(search.select_hidden(consumer));
+  for (auto& [name, topic] : search.topics) {
+    for (BackwardReader& partition : topic.partitions) {
+      if (topic.selected < options.tail) partition.select_all();
+      const std::int64_t filtered = partition.finish(options.follow);
+      counters.count_read(filtered);
+      counters.filter(filtered);
+    }
+    if (topic.selected > *count) skips[name] = topic.selected - *count;
+  }
+  return skips;
+}
+
+void expect_short_tails(const std::vector<PartitionReader*>& readers) {
+  for (PartitionReader* reader : readers) {
+    reader->end = reader->fetcher->last_stable;
+    if (reader->limit() - reader->start <= kShortTailOffsets) reader->expect(Access::kMerged);
+  }
 }
 
 }  // namespace spool

@@ -8,6 +8,8 @@
 /// can hide newer records before it. So the search also makes one look-up by time, and reads
 /// further only if that reveals such records.
 
+#include <map>
+#include <string>
 #include <vector>
 
 #include "backend/partition_reader.h"
@@ -17,7 +19,11 @@
 
 namespace spool {
 
-/// Moves the starts of one topic's closed readers so that their ranges cover the topic's last N
+using ReadersByTopic = std::map<std::string, std::vector<PartitionReader*>>;
+/// Says how many matches of a topic are to be skipped. A topic with none has no entry.
+using SkipsByTopic = std::map<std::string, std::int64_t>;
+
+/// Moves the starts of each topic's closed readers so that their ranges cover the topic's last N
 /// matches. The caller then reads them through merge_by_time().
 ///
 /// Returns how many matches the caller must skip first, since the ranges may hold too many. For
@@ -25,17 +31,20 @@ namespace spool {
 /// would get by merging each partition's last N matches, and keeping the last N of the merge.
 ///
 /// For `-n +N`, which starts at the Nth record, it moves nothing and returns N - 1. Without -n or
-/// --last, it returns 0.
+/// --last, nothing is skipped.
 ///
 /// - Ranges only shrink, and records beyond the last stable offset are ignored.
 /// - Memory use does not grow with N.
 /// - A record that cannot be decoded counts as a match, unless such records are to be skipped.
 /// - Filtered records that the caller will not read again are added to `counters`.
 /// - After a signal, the result is Errc::kCancelled.
-[[nodiscard]] Result<std::int64_t> start_near_end(Consumer& consumer,
-                                                  const std::vector<PartitionReader*>& readers,
+[[nodiscard]] Result<SkipsByTopic> start_near_end(Consumer& consumer, ReadersByTopic readers,
                                                   const ConsumeOptions& options,
                                                   RecordDecoder& decoder, RecordCounters& counters);
+
+/// Lets topics that are merged one after the other share their first requests to a cluster. It ends
+/// each reader at its last stable offset.
+void expect_short_tails(const std::vector<PartitionReader*>& readers);
 
 /// Returns a merge of the readers by timestamp, in the order that start_near_end() assumes. Borrows
 /// `decoder`, which tells whether a record is a match.
