@@ -26,8 +26,10 @@ PrintSink::PrintSink(ReplaySources& sources, const ReplayOptions& options,
 
 Result<bool> PrintSink::accept(ReplaySource& source, const RecordView& decoded) {
   if (!print_record(record_context(source, decoded, sources_.tally().records), filter_.results(),
-                    printer_, output_))
+                    printer_, output_)) {
+    TRY(JsonQuery::check_appends());
     return false;
+  }
   counters_.write();
   return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
 }

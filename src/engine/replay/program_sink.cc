@@ -60,6 +60,7 @@ Result<void> ProgramSink::feed(ReplaySource& source, const RecordView& decoded,
   std::optional<Failure> rejected;
   if (bad != nullptr) rejected = Failure::of(*bad);
   if (bad == nullptr) text_.format(source, printed, sources_.tally().records, record);
+  TRY(JsonQuery::check_appends());
   source.first_unsaved = std::min(source.first_unsaved, stored.offset);
   sources_.tally().bytes += std::ssize(record.text);
   engine_.counters->give_back(1);  // It is counted again when the runner accepts it.

@@ -146,6 +146,8 @@ def test_mixed_time_units_end_every_command(root):
     for command in (f"consume in --where {wrong}", f"consume in --last 1 --where {wrong}",
                     "consume in -g g -F '%v{$timestamp - now}'", f"consume in --csv {wrong} --no-header",
                     "replay in --speed max -F '%v{$timestamp - now}'", f"{stage} --where {wrong}",
+                    f"{stage} --exec cat -F '%v{{$timestamp - now}}'", f"consume in -g g --pipe cat --csv {wrong}",
+                    f"{replay} --exec cat -F '%v{{$timestamp - now}}'",
                     f"{stage} --jq {wrong}", f"{stage} --key-from {wrong}", f"{replay} --where {wrong}",
                     f"{replay} --jq {wrong}", f"{load} skip --where {wrong}", f"{load} skip --jq {wrong}",
                     f"{load} keyless --key-from {wrong}", f"{load} keyless --timestamp-from {wrong}"):
