@@ -53,7 +53,7 @@ def deletion_report(stderr):
     """Routine deletions show with -v, whose other lines differ between a plan and its run."""
     lines = re.findall(r"^(?:hint: |spool: (?:topic '|\S+-\d+: )).*\n", stderr, re.M)
     return "".join(line for line in lines
-                   if not re.search("were removed| 0 records before .* 0 bytes$", line))
+                   if not re.search("were removed| 0 records before offset [0-9]+$", line))
 
 
 class Topic:

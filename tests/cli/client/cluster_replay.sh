@@ -126,8 +126,8 @@ spool replay -b "$b" trimmed --to-topic rest --resume rest --speed max
 seq 6 10 | spool produce -b "$b" trimmed
 spool topics trim -b "$b" trimmed -o 8 -y 2>trimming
 run spool replay -b "$b" trimmed --to-topic rest --resume rest --speed max
-expect_status 0
-expect_err 'spool: warning: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
+expect_status 1
+expect_err_has 'spool: warning: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8' 'the next run goes on'
 run spool consume -b "$b" rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'
 

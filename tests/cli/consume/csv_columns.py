@@ -77,7 +77,7 @@ def test_the_columns_are_the_fields_of_what_is_printed(root):
         for topic in "t", "u":
             values = ({"id": n, f"{topic}{n}": n} for n in range(30))
             run(f"produce {topic} -J --partitions 3", text="\n".join(json.dumps(
-                {"key": str(rng.randrange(9)), "timestamp": 2 * 10**12 + rng.randrange(999), "value": value})
+                {"key": str(rng.randrange(9)), "timestamp": 10**12 + rng.randrange(999), "value": value})
                 for value in values))
         run("consume t -g g -c 7")
         for options in ("t", "t u", "t -n 4", "t u -n 2", "t -n +25", "t --last 3 --where '.id % 2 == 0'", "t -o -2",

@@ -55,7 +55,7 @@ for locale in C none_such; do
 	expect_eq "$(spool consume k --key '?')" "$(LC_ALL=$locale spool consume k --key '?')"
 done
 echo line >"$(printf '\303\251.txt')"
-LC_ALL=C spool produce named '?.txt'
+LC_ALL=C spool produce named '?.txt' --resume state
 expect_eq line "$(spool consume named)"
 
 # A key or header that looks like a pattern also matches its own text.

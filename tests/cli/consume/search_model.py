@@ -278,8 +278,13 @@ def test_avro(root):
                 spool(log, "produce", topic, "--value-schema", schema, *more, input=text.encode())
                 spool(log, "produce", topic, "--value", "not Avro")
         want = [str(n) for n in range(7, 6000)]
-        for topic, how in ("bare", [schema]), ("framed", [schema]), ("framed", ["registry", *framed]):
-            argv = [topic, "--value-schema", *how, "--where", ".n >= 7", "-F", r"%v{.n}\n"]
+        query = ["--where", ".n >= 7", "-F", r"%v{.n}\n"]
+        # The file alone decodes one schema id.
+        out, _ = consume(["-d", log], "framed", "--value-schema", schema, *query, "--skip-undecodable", cores=8,
+                         status=5)
+        same(out, [n for n in want if int(n) < 3000])
+        for topic, how in ("bare", [schema]), ("framed", [schema, *framed]), ("framed", ["registry", *framed]):
+            argv = [topic, "--value-schema", *how, *query]
             same(consume(["-d", log], *argv, "--skip-undecodable", cores=8)[0], want, argv)
             same(consume(["-d", log], *argv, "--skip-undecodable", "--last", 3)[0], want[-3:], argv)
             same(consume(["-d", log], *argv, cores=8, status=5)[0], [n for n in want if int(n) < 3000], argv)

@@ -118,7 +118,7 @@ def test_interop_versions(root):
         equal(t.raw(), data * 2)
         equal(t.read(), values * 2)
         equal(t.read(schema=old), values * 2)
-        t.read("--schema-registry", "", schema=old, status=5, says="try --schema-registry")
+        t.read("--schema-registry", "", schema=old, status=5, says="add --schema-registry")
         t.put(framed(987654))
         equal(t.read(status=5, says="schema id 987654"), values * 2)
 
@@ -226,7 +226,7 @@ def test_interop_exec_and_replay(root):
         t.run("consume", "-g", "bad", "--exec", "cat", "--to", "out", *encode, status=5, says="cannot encode the value")
         t.run("consume", "-g", "bad", "--exec", "cat", "--to", "none", *encode, status=3, says="none-value")
         t.run("consume", "-g", "bad", "--to", "out", *encode, status=2, says="--jq .")
-        equal(t.read("-g", "bad"), [{"n": 1}, {"n": 2}])
+        equal(t.read("-g", "bad", "--peek"), [{"n": 1}, {"n": 2}])
         equal(Topic(root, t.url, "out").raw(), [framed(out_id), framed(out_id, b"\4")] * 4)
 
 

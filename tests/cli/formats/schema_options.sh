@@ -66,7 +66,7 @@ check_conversion() {
 	expect_eq "$(stored "$t")" "$(stored "$t.tabs")"
 
 	printf '{}\n\n' | spool produce "$t.empty" --value-schema m.proto:M -Z
-	prints '{}\nNULL\n' consume "$t.empty" --value-schema m.proto:M --null-marker NULL
+	prints '{"n":0}\nNULL\n' consume "$t.empty" --value-schema m.proto:M --null-marker NULL
 
 	seq 20 | sed 's/$/:x/' | spool produce "$t.keys" -K: $K --partitions 7
 	spool consume "$t.keys" -J | spool produce "$t.raw" -J --partitions 7 --partitioner murmur2
@@ -116,6 +116,10 @@ cmp long back
 printf '%s\n' "$ana" '{"user":5,"n":1}' '' "$bob" >mixed
 fails 5 "'mixed' line 2: cannot encode the value" produce stop mixed $V
 expect_err_has user
+fails 3 'does not exist' consume stop $V
+fails 5 'line 2: cannot encode the value' produce stop $V <<EOF
+$(cat mixed)
+EOF
 prints "$ana\n" consume stop $V
 fails 0 '; skipped' produce skip mixed $V --on-bad skip
 prints "$ana\n$bob\n" consume skip $V

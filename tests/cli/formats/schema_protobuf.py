@@ -145,7 +145,7 @@ def test_well_known_types(root):
     round_trip(root, "m.proto:M", kind, [{name: value} for name in samples for value in samples[name]])
     largest = ['{"f":3.4028235e+38}']
     moved = SPOOL if os.environ.get("SPOOL_ARCHIVE") else shutil.copy(SPOOL, root)  # that one needs its ../lib
-    equal(decode(root, "m.proto:M", encode(root, "m.proto:M", largest), program=moved), largest)
+    equal(decode(root, "m.proto:M", encode(root, "m.proto:M", largest), "--jq", "{f}", program=moved), largest)
     equal(encode(root, "m.proto:M", ['{"e":"B","userName":"a","id":1}']), [b"\x08\x01\x12\x01a\x40\x01"])
 
 
@@ -176,7 +176,8 @@ def test_bad_records(root):
                         ('{"next":' + deepest + "}", "limit of 100")]:
         refused(root, "m.proto:M", line, cause)
     deep = encode(root, "m.proto:M", [deepest])
-    equal(decode(root, "m.proto:M", [*deep, b"\xf8\x07\x01"]), [deepest, "{}"])
+    equal([json.loads(line) for line in decode(root, "m.proto:M", [*deep, b"\xf8\x07\x01"])],
+          [as_json(kind.FromString(deep[0])), as_json(kind())])
     for record, cause in [(b"\x12\x05ab", "'userName': truncated"), (b"\x3a\x03\x12\x01\xff", "'next.userName'"),
                           (b"\x0a\x00", "'id': wire type 2"), (b"\x08\x01\0", "invalid field tag"),
                           (b"\0\0\0\0\1\7", "registry"), (b"\xfb\x07" * 50000, "malformed"),
@@ -226,7 +227,7 @@ def test_registry(root):
         message Box { map<string, int32> tags = 1; message A { int32 a = 1; } message B { string b = 1; } }"""
     old = compiled(root, "shop/order.proto", text)
     new = compiled(root, "shop/order.proto", text.replace("/* more */", "string note = 4;"))
-    order = {"user": {"id": {"n": "1"}}, "price": {"units": "3"}}
+    order = {"user": {"id": {"n": "1"}}, "price": {"currencyCode": "", "units": "3", "nanos": 0}}
     latest = {**order, "note": "x"}
     samples = [(old("shop.Order"), order), (old("shop.Box"), {"tags": {"a": 1}}), (old("shop.Box.A"), {"a": 1}),
                (old("shop.Box.B"), {"b": "b"}), (old("shop.Order"), {}), (new("shop.Order"), latest)]

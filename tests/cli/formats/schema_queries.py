@@ -163,7 +163,9 @@ def test_paths(root):
     both = ("--key-schema", "order.proto", "--value-schema", "order.proto")
     paths = "%k{.user_id} %v{.paid} %v{.state} [%v{.note}] %v{.ids} %v{.by_name} %v{.maybe} %v{.next} %v{.next.big}"
     paths += r" %v{.next.next.big} %v{.nothing} %v{.}\n"
-    expected = ['7 false NEW [] [] {} null {"userId":"1"} 0 null null {"next":{"userId":"1"}}']
+    rest = '"big":"0","paid":false,"state":"NEW","note":"","rate":0,"ids":[],"byName":{}'
+    inner = f'{{"userId":"1",{rest}}}'
+    expected = [f'7 false NEW [] [] {{}} null {inner} 0 null null {{"userId":"0",{rest},"next":{inner}}}']
     equal(spool(root, "produce", "t", *both, "-k", '{"userId":7}', "--report=" + paths,
                 given=['{"next":{"user_id":1}}']), expected)
     equal(spool(root, "consume", "t", *both, "-F", paths), expected)
@@ -181,7 +183,7 @@ def test_each_registry_record_has_its_own_types(root):
         typed = serialize(order(big=5), SerializationContext("t", "value"))
         untyped = b"\0" + registry.add("plain", "{}", "JSON").to_bytes(4, "big") + b'{"big":"5"}'
         equal(decode(root, "registry", [typed, untyped, typed], "--schema-registry", registry.url,
-                     "--where", ".big == 5", "-F", r"%o\n"), ["0", "2"])
+                     "--where", '.big < "10"', "-F", r"%o\n"), ["0", "2"])
 
 
 def test_unknown_fields_are_reported_once(root):

@@ -82,6 +82,14 @@ run spool replay t copy --to-dir each
 expect_ok
 spool replay -d each copy -J | sed 's/"copy"/"t"/' | cmp - records || fail 'each under its name'
 
+# A copy keeps the original pace only with --speed.
+printf '1767225600000 a\n1767312000000 b\n' | spool produce days -F '%T %v\n'
+run spool replay days --to-topic at-once --timeout 1s
+expect_ok
+expect_eq 2 "$(records at-once)" records
+run spool replay days --to-topic paced --speed 1 --timeout 100ms
+expect_status 124
+
 # Counts differ: by key as produce does; the same record always to the same place.
 spool topics create two -p 2
 run spool replay t --to-topic two
@@ -214,7 +222,7 @@ spool replay trimmed --to-topic rest --resume rest --speed max
 seq 6 10 | spool produce trimmed
 spool topics trim trimmed -o 8 -y 2>trimming
 run spool replay trimmed --to-topic rest --resume rest --speed max
-expect_status 0
-expect_err 'spool: warning: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
+expect_status 1
+expect_err_has 'spool: warning: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8' 'the next run goes on'
 run spool consume rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'

@@ -26,7 +26,7 @@ copy --strict -q
 [ "$status" != 0 ] || fail '--strict passed a loss'
 expect_err_has 'without --strict'
 copy -q --summary
-expect_status 0
+expect_status 1
 expect_err_has 'warning: in-0'
 expect_err_has '"lost":5,'
 copy --strict

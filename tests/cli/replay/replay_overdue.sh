@@ -6,7 +6,7 @@ seq 5000 >wanted
 spool produce t wanted --timestamp 1700000000000
 spool produce t --value tomorrow --timestamp 1700086400000
 spool topics create copy
-start spool replay t --to-topic copy --resume state --stream --exec cat
+start spool replay t --to-topic copy --speed 1 --resume state --stream --exec cat
 copied() {
 	spool consume copy | cmp -s - wanted
 }

@@ -100,7 +100,7 @@ def values(topic):
 def interrupted(which):
     """One record now, the next one in a day."""
     target = f"target-{which.name}"
-    child = subprocess.Popen([SPOOL, "replay", "far", "--to-topic", target, "--resume",
+    child = subprocess.Popen([SPOOL, "replay", "far", "--speed", "1", "--to-topic", target, "--resume",
                               f"{target}.resume"], stderr=subprocess.PIPE)
     wait_for("the first record is there", lambda: os.path.exists(
         os.path.join(os.environ["SPOOL_DIR"], f"{target}-0")) and len(values(target)) == 1)
@@ -111,7 +111,7 @@ def interrupted(which):
     if (said := child.stderr.read()).count(b"\n") != 2 * said.count(b"--speed max"):
         fail(f"{which.name} said {said!r}")
     # It goes on with the second one, which is the first of that run.
-    spool("replay", "far", "--to-topic", target, "--resume", f"{target}.resume")
+    spool("replay", "far", "--speed", "1", "--to-topic", target, "--resume", f"{target}.resume")
     if len(values(target)) != 2:
         fail(f"{which.name}: {values(target)}")
 
@@ -127,7 +127,7 @@ def reader_leaves():
 
 
 def times_out():
-    for extra in [], ["--to-topic", "late"]:
+    for extra in [], ["--speed", "1", "--to-topic", "late"]:
         done = spool("replay", "far", "--timeout", "200ms", "-q", *extra, status=124)
         if done.stderr != b"spool: no record for 200 ms\n":
             fail(f"--timeout said {done.stderr!r}")

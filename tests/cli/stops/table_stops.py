@@ -94,16 +94,18 @@ def test_only_whole_amounts_lose_the_formula_guard(root):
     equal(cells, ["value", *amounts, *("'" + text for text in others)])
 
 
-def test_strict_export_stops_at_a_new_field_but_not_at_a_tombstone(root):
+def test_an_export_that_commits_stops_at_a_new_field_but_not_at_a_tombstone(root):
     spool(f"{root}/log", "produce", "t", "-K=", "--null-marker", "NULL",
           input=b'k={"a":1,"b":2}\nk=NULL\nk={"b":3}\nk={"a":4,"it\'s, new":5}\n')
-    for command in "consume t", "consume t -g g":
-        done = typed(root, f"{command} --csv '*' --strict", 5)
+    for command in "consume t -f", "consume t -g g":
+        done = typed(root, f"{command} --csv '*'", 5)
         equal((command, done.stdout), (command, "a,b\n1,2\n,3\n"))
         assert "offset 3" in done.stderr and "warning" not in done.stderr, done.stderr
     equal(typed(root, "consume t -g g -F %o").stdout, "3")
-    assert "offset 3" in typed(root, "consume t --pipe cat --csv '*' --strict", 5).stderr
-    equal(follow_hint(root, "consume t --csv '*' --strict"), 'a,b,"it\'s, new"\n1,2,\n,3,\n4,,5\n')
+    assert "offset 3" in typed(root, "consume t -g piped --pipe cat --csv '*'", 5).stderr
+    whole = 'a,b,"it\'s, new"\n1,2,\n,3,\n4,,5\n'
+    equal(typed(root, "consume t --csv '*' --strict").stdout, whole)
+    equal(follow_hint(root, "consume t -f -c 3 --csv '*'"), whole)
 
 
 if __name__ == "__main__":

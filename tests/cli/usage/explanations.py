@@ -27,8 +27,8 @@ def test_an_empty_result_is_explained(root):
     has(on_terminal(root, "consume", "none")[1], "is empty")
     has(on_terminal(root, "consume", "avro", "--grep", "x")[1], "--value-schema")
     equal(said(root, "consume", "t", "--grep", "x"), "")
-    has(said(root, "consume", "t", "--key", "a[1]"), r"'a\[1]'")
-    equal(said(root, "consume", "t", "--key", r"a\[1]"), "")
+    for key in "a[1]", r"a\[1]":
+        equal(said(root, "consume", "t", "--key", key, "--fail-empty"), "")
 
 
 def test_reset_takes_a_time(root):

@@ -55,7 +55,7 @@ says 2 'use --profile NAME' context
 says 2 'bash, zsh and fish' completion bash
 says 2 "unknown option '--before' hint: see 'spool topics trim -h'" topics trim logins --before 1
 says 2 "see 'spool groups describe -h'" groups -q describe g --max-lag x
-says 2 "see 'spool serve users create -h'" serve users create
+says 2 "see 'spool serve users create -h'" serve users create ana --nothing
 says 2 "use 'spool consume' without it" consume -C logins
 says 2 'for the records around it' consume logins --grep x -C 2
 says 2 'for the records around it' consume logins --grep x -C2
@@ -97,6 +97,7 @@ says 2 'use -n N' consume logins --lines=2
 # Typing errors.
 says 2 "unknown command 'cosnume' hint: did you mean 'consume'?" cosnume logins
 says 2 "unknown option '--ofset' hint: did you mean '--offset'?" consume logins --ofset 1
+lines err 2 || fail 'a specific hint is followed by another'
 says 2 "unknown action 'lsit' hint: did you mean 'list'?" topics lsit
 says 2 "unknown action 'descrbe' hint: did you mean 'describe'?" groups descrbe
 says 2 "unknown action 'delte' hint: did you mean 'delete'?" topics delte

@@ -35,15 +35,15 @@ def test_values_may_begin_with_a_dash(root):
 def test_a_compact_date(root):
     run = Shell(root)
     for day in 2, 3, 4:
-        run(f"produce t --value {day} --timestamp 2036030{day}")
-    for line, want in [("consume t --during 20360303", ["3"]), ("consume t --during 20360303..", ["3", "4"]),
-                       ("consume t --during 20360303..12:00", ["3"]), ("consume t -o @20360303:+1d", ["3"]),
-                       ("consume t --from @20360304", ["4"]), ("consume t -g g --reset 20360304", ["4"]),
-                       ("consume t --until 20360303", ["2", "3", "4"]), ("topics offsets t --at 20360303", ["t 0 1"]),
-                       ("reset-offsets -g h -t t --to-datetime 20360304 --export", ["t,0,2"])]:
+        run(f"produce t --value {day} --timestamp 2026030{day}")
+    for line, want in [("consume t --during 20260303", ["3"]), ("consume t --during 20260303..", ["3", "4"]),
+                       ("consume t --during 20260303..12:00", ["3"]), ("consume t -o @20260303:+1d", ["3"]),
+                       ("consume t --from @20260304", ["4"]), ("consume t -g g --reset 20260304", ["4"]),
+                       ("consume t --until 20260303", ["2", "3", "4"]), ("topics offsets t --at 20260303", ["t 0 1"]),
+                       ("reset-offsets -g h -t t --to-datetime 20260304 --export", ["t,0,2"])]:
         equal((line, run(line)), (line, want))
         assert "1970" not in run.said, run.said
-    run("topics offsets t --at 20360231", 2)
+    run("topics offsets t --at 20260231", 2)
 
 
 def test_a_repeated_p_adds_partitions(root):

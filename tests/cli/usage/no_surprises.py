@@ -31,11 +31,12 @@ def backends(root):
 def test_a_replaced_value(root):
     for run in backends(root):
         run("produce", "t", "--partitions", "3", "--partitioner", "rr", stdin=NUMBERS)
-        has(run("consume", "t", "-p", "0", "--partition", "1")[1], "-p (--partition) is given more", "commas")
-        has(run("consume", "t", "--pipe", "cat", "--pipe", "sort")[1], "--pipe is given more")
+        has(run("consume", "t", "-c", "2", "--count", "1")[1], "-c (--count) is given more")
+        has(run("produce", "u", "--input", "csv", "--columns", "a", "--columns", "b", stdin="b\n1\n")[1], "commas")
+        has(run("consume", "t", "--pipe", "cat", "--pipe", "sort", status=2)[1], "--pipe")
         has(run("consume", "t", "-o", "1", "-o", "2")[1], "-o 2 replaces")
         has(run("topics", "alter", "t", "-c", "segment.ms=1h", "-c", "segment.ms=2h")[1], "sets segment.ms more")
-        for harmless in ["-p", "1", "-p", "1"], ["-o", "1", "-o", ":3"], ["--grep", "1", "--grep", "2"], \
+        for harmless in ["-p", "0", "-p", "1"], ["-o", "1", "-o", ":3"], ["--grep", "1", "--grep", "2"], \
                 ["-c", "1", "-c", "2", "-q"]:
             equal(run("consume", "t", *harmless)[1], "")
 

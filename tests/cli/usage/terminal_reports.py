@@ -74,6 +74,27 @@ def test_copies_end_with_a_count(root):
         equal(piped(*stage, "piped").stderr + piped(*replay).stderr, "")
 
 
+def test_healthy_commands_add_no_needless_lines(root):
+    spool(root, "produce", "t", input=b"a\nb\n")
+    spool(root, "consume", "t", "-g", "g")
+    for command, messages in (("reset-offsets -g g -t t --to 1h --execute", 0), ("consume t --during 1h..", 0),
+                              ("consume t --key z*", 1), ("topics alter t -c retention.ms=7d", 1)):
+        shown = screen(root, *command.split())
+        assert shown.count("spool: ") + shown.count("hint: ") == messages, (command, shown)
+    assert screen(root, "topics", "trim", "t", "-o", "1", "-y").endswith("deleted 1 record before offset 1\n")
+
+
+def test_a_listing_calls_a_difference_of_offsets_offsets(root):
+    """The transaction's marker takes the second offset."""
+    at = ["-b", Server(root).address]
+    piped(*at, "produce", "t", "--transaction", stdin="a\n")
+    for where in at, ["-d", root]:
+        listing = [*where, "topics", "list", "-l"]
+        eventually("the marker", lambda listing=listing: json.loads(piped(*listing, "-J").stdout)[0]["offsets"] == 2)
+        for shown in screen(root, *listing), piped(*listing).stdout, piped(*listing, "--format", "csv").stdout.upper():
+            assert "OFFSETS" in shown and "RECORDS" not in shown, shown
+
+
 def test_a_mistyped_topic_gets_a_suggestion(root):
     for at in locations(root):
         piped(*at, "produce", "orders", stdin="a\n")

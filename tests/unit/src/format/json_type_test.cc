@@ -21,7 +21,8 @@ TEST(JsonTypeTest, OrdersDecimalsExactly) {
 }
 
 TEST(JsonTypeTest, TypeBelongsToTheDecodedBuffer) {
-  const auto query = JsonQuery::compile(". == 0.49", "--where", JsonQuery::Role::kFilter);
+  // Without its type the value is a string, and two strings compare as text.
+  const auto query = JsonQuery::compile(R"(. == "0.490")", "--where", JsonQuery::Role::kFilter);
   auto codec = schema::open_avro(
       {"test", R"({"type":"bytes","logicalType":"decimal","precision":4,"scale":2})"}, {}, {});
   ASSERT_TRUE(query && codec);
