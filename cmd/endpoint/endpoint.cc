@@ -460,13 +460,19 @@ Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& sourc
   const auto servers = args.value("to-bootstrap-server");
   auto file = args.value("to-command-config");
   if (!file && !args.has("to-profile")) {
-    TRY_ASSIGN(Endpoint out, cluster_endpoint(args, servers));
-    if (!source.cluster || !remote::lends_credentials(*source.cluster, *out.cluster)) return out;
+    auto out = cluster_endpoint(args, servers);
+    if (!source.cluster) return out;
+    const Hints own_properties{
+        "give the target its own client properties with --to-profile NAME or "
+        "--to-command-config FILE",
+        "for a target without TLS and login, add --to-command-config /dev/null"};
+    // The source has accepted the same properties, so a refused one does not suit the target.
+    if (!out && !out.error().subject.empty())
+      return fail(Errc::kUsage, out.error().at("the target").summary(), own_properties);
+    if (!out || !remote::lends_credentials(*source.cluster, *out->cluster)) return out;
     return fail(Errc::kUsage,
-                fmt::format("the source's credentials are not sent to '{}'", out.cluster->servers),
-                {"give the target its own client properties with --to-profile NAME or "
-                 "--to-command-config FILE",
-                 "for a target without TLS and login, add --to-command-config /dev/null"});
+                fmt::format("the source's credentials are not sent to '{}'", out->cluster->servers),
+                own_properties);
   }
   if (!source.cluster && !names_schema(args))
     for (const OptionName name : OptionNames{"profile", "command-config"})

@@ -31,7 +31,9 @@ def replay_between_clusters():
             run(f"spool replay t -d served --speed max --to-topic loaded --to-bootstrap-server {source} {LOGIN} "
                 "-X security.protocol=SASL_PLAINTEXT")
             mutual = f"-X ssl.certificate.location={certificate('me')}.pem -X ssl.key.location=me.key"
-            stops(f"spool replay t -b ssl://{source} {mutual} --to-bootstrap-server {target}").hint("--to-profile")
+            for scheme in "", "ssl://":
+                refused = stops(f"spool replay t -b ssl://{source} {mutual} --to-bootstrap-server {scheme}{target}")
+                refused.hint("--to-profile")
 
 
 def missing_protocol():
@@ -60,7 +62,7 @@ def copies():
 
 def umask():
     for mask, expected in ("077", {0o600}), ("022", {0o644}):
-        run(f"""umask {mask}; set -e; mkdir {mask}; echo x >input; spool produce t input --resume {mask}/resume
+        run(f"""umask {mask}; set -e; mkdir {mask}; echo x >in{mask}; spool produce t in{mask} --resume {mask}/resume
             spool consume t --offsets-file {mask}/offsets; spool consume t -g g{mask} --exec cat --joblog {mask}/log""")
         assert modes(*Path(mask).iterdir()) == expected
 
