@@ -256,7 +256,6 @@ Result<std::int64_t> parse_size_bytes(std::string_view text) {
 
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
   const std::optional<std::int64_t> ms = time_ms(text, now);
-  if (time_spelling(text).is_local()) TRY(check_local_zone());
   if (ms && *ms >= 0) return TimestampMs(*ms);
   if (ms) return fail(Errc::kUsage, fmt::format("time {} is before 1970", in_quotes(text)));
   if (all_digits(text))
