@@ -71,9 +71,13 @@ Result<void> parse_files(Backend& backend, Producer& target, schema::Serdes& ser
     done = load.read({});
     // --jq fails at an earlier record than the reader does.
     if (auto finished = load.waiter().downstream().finish(); !finished) done = std::move(finished);
-    if (!done)
-      done = fail(done.error().code, done.error().summary() + "; nothing is stored",
+    if (!done) {
+      // The message of --jq already ends with the line from which nothing is stored.
+      const bool names_line = program && program->program_failed() && is_bad_record(done.error());
+      done = fail(done.error().code,
+                  done.error().summary() + (names_line ? ", or before it" : "; nothing is stored"),
                   done.error().hints);
+    }
   }
   serdes = load.take_serdes();
   if (!done && pending_signal() == 0) load.report_mistakes();
