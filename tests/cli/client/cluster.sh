@@ -63,7 +63,9 @@ expect_eq "$(on consume t -F '%T %s\n')" "$(on consume copied -F '%T %s\n')" 'a 
 printf 'k:v\nnokey\n' >in
 run on produce strict -K: <in
 expect_status 5
-expect_err_has 'line 2' 'no key delimiter'
+expect_err_has 'line 2' 'no key delimiter' 'nothing is stored'
+run sh -c 'cat in | spool produce -b "$1" strict -K:' - "$b"
+expect_status 5
 expect_eq 1 "$(on consume strict | wc -l)"
 head -c 1200000 /dev/zero | tr '\0' x >long
 run on produce strict -z none <long

@@ -87,7 +87,7 @@ scenarios() {
 	step nothing-left spool consume ten -g g --fail-empty
 	step follow follow
 	awk 'BEGIN { for (i = 1; i <= 40; i++)
-		printf "{\"value\":\"%d\",\"partition\":%d,\"timestamp\":%d}\n", i, i * 5 % 8, 1767225600000 + i * 7 % 41 }' >in
+		printf "{\"value\":\"%d\",\"partition\":%d,\"timestamp\":%.0f}\n", i, i * 5 % 8, 1767225600000 + i * 7 % 41 }' >in
 	step times-in spool produce times -J --partitions 8 --config-topic retention.ms=-1 in
 	for n in 1 5 1000 +2 +39; do
 		step "tail$n" spool consume times -n $n -F '%v %p %T\n'

@@ -196,15 +196,16 @@ def test_transactional_ids_name_the_topic_or_group(root):
         assert re.search(pattern, next(r.body for r in requests if r.key == INIT_PRODUCER_ID)), words
 
 
-def test_a_small_write_fetches_nothing(root):
+def test_only_keys_for_a_compacted_topic_cause_a_fetch(root):
     proxy, keys = behind_proxy(root + "/log"), set()
     proxy.fault = lambda request: keys.add(request.key) or request.forward()
-    run(root, proxy.address, "produce t -k a --value 1 --partitions 2 --config-topic cleanup.policy=compact")
-    for count, more, fetches in (99, "", False), (100, "", True), (1, "-v", True):
-        pathlib.Path(root, "input").write_text("key:value\n" * count)
+    pathlib.Path(root, "input").write_text("".join(f"k{n}:v\n" for n in range(20)))
+    for n, (policy, more, fetches) in enumerate((("delete", "", False), ("compact", "", True),
+                                                 ("compact", "--partitioner murmur2", False))):
+        run(root, proxy.address, f"produce t{n} input -K: --partitions 2 --config-topic cleanup.policy={policy}")
         keys.clear()
-        run(root, proxy.address, "produce t input -K: " + more)
-        equal((count, faults.FETCH in keys), (count, fetches))
+        run(root, proxy.address, f"produce t{n} input -K: {more}")
+        equal((policy, more, faults.FETCH in keys), (policy, more, fetches))
 
 
 if __name__ == "__main__":

@@ -78,7 +78,9 @@ twice want -z lz4
 (cat want && head -c 3000000 /dev/zero | tr '\0' x && echo && cat want && printf 'no end') >odd
 twice odd
 twice odd --max-record-bytes 1000000 --on-bad skip
-twice odd --max-record-bytes 1000000
+run spool produce filed --max-record-bytes 1000000 <odd
+expect_status 5
+expect_err_has "line $((count + 1)):" 'nothing is stored'
 tr '\n' 0 <want >one-line
 twice one-line
 yes '' | head -c 5000000 >empty

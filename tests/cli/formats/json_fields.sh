@@ -26,8 +26,7 @@ expect_eq '0 999999999999 ' "$(spool consume odd -F '%d ')"
 printf '%s\n' '{"k":1,"t":1}' '{"t":2}' '{"k":3,"t":3} x' '{"k":4}' >in
 run spool produce stop --key-from .k in
 expect_status 5
-expect_err_has 'line 2: --key-from .k: the field is missing'
-expect_eq 1 "$(records stop)"
+expect_err_has 'line 2: --key-from .k: the field is missing' 'nothing is stored'
 spool produce skip -q --key-from .k --on-bad skip in
 expect_eq '1 4 ' "$(spool consume skip -F '%k ')"
 run spool produce keyless --key-from .k --timestamp-from .t --on-bad keyless in
@@ -61,12 +60,17 @@ for bad in 'consume wide -F %v{.a=1}' 'consume wide -F %t{.a}' 'produce x -F %v{
 	expect_status 2
 done
 
-# A tombstone is filtered out, even by an expression that null would pass.
+# Without a target, a tombstone is filtered out, even by an expression that null would pass.
 tombstones() {
 	printf 'a:{"n":1}\nb:\n' >pairs
 	spool produce deletions pairs -K: -Z
-	for command in 'produce loaded pairs -K: -Z' 'consume deletions' 'consume deletions -g g --to kept' \
-		'replay deletions --speed max --to-topic kept'; do
+	for command in 'consume deletions -g g --to kept' 'replay deletions --speed max --to-topic kept'; do
+		# shellcheck disable=SC2086  # a list of arguments
+		run spool $command --where '.n != 2' --strict --summary -q
+		expect_status 0
+		expect_err_has '"written":2,"filtered":0,"skipped":0'
+	done
+	for command in 'produce loaded pairs -K: -Z' 'consume deletions'; do
 		# shellcheck disable=SC2086  # a list of arguments
 		run spool $command --where '.n != 2' --strict --summary -q
 		expect_status 0
@@ -81,11 +85,18 @@ filters() {
 	printf '%s\n' '{"n":1}' '{"n":2}' oops oops '' 7 '{"n":3}' '{"n":0}' |
 		spool produce t -Z --key-from .n --on-bad keyless
 	set -- --where '.n > 1'
-	run spool consume t "$@" -g printed -F '%k=%v{.n} '
+	run spool consume t "$@" -F '%k=%v{.n} '
 	expect_status 0
 	expect_out '2=2 3=3 '
 	expect_err_has '2 values that are not JSON' 't-0 offset 5: --where: cannot apply a field name to a number'
-	run spool consume t "$@" -q -g executed -F '%v{.n} ' --exec cat
+	run spool consume t "$@" -g printed -F '%k=%v{.n} '
+	expect_status 5
+	expect_out '2=2 '
+	expect_err_has 't-0 offset 2' '--on-bad skip'
+	run spool consume t "$@" -g printed -F '%k=%v{.n} ' --on-bad skip
+	expect_status 0
+	expect_out '3=3 '
+	run spool consume t "$@" -q -g executed -F '%v{.n} ' --exec cat --on-bad skip
 	expect_status 0
 	expect_err_has 'warning: ' '2 values that are not JSON'
 	expect_out '2 3 '
@@ -95,9 +106,9 @@ filters() {
 	expect_eq '{"n":2}' "$(spool consume t "$@" -c 1)"
 	expect_eq '{"n":3}' "$(spool consume t "$@" -n 2)"
 	expect_eq '{"n":2}' "$(spool consume t "$@" -q --where '.n < 3')"
-	run spool replay t "$@" --speed max --to-topic copy
+	run spool replay t "$@" --speed max --to-topic copy --on-bad skip
 	expect_err_has '2 values that are not JSON'
-	expect_eq '2 3 ' "$(spool replay copy --speed max -F '%v{.n} ')"
+	expect_eq '2 - 3 ' "$(spool replay copy --speed max --null-marker - -F '%v ' | tr -d '{}":n')"
 
 	start spool consume t "$@" -f >followed 2>err
 	eventually 30 lines followed 2

@@ -247,10 +247,13 @@ def test_a_restore_takes_the_cursor_back(root):
     equal((feed(run, [2, 3]), run("consume t --jq .c")), ("1", ["1", "2", "3"]))
 
 
-def test_a_doubtful_encoding_is_blamed_on_the_command(root):
+def test_the_output_is_converted(root):
     run = Shell(root)
-    run(f"""{JOB} --encoding latin1 -- echo '{{"c":1,"name":"Zo\u00eb"}}'""")
-    assert "the command's output has text that is valid UTF-8" in run.said, run.said
+    job = JOB + r""" --encoding WINDOWS-1252 -- printf '{"c":%d,"name":"Zo%b"}\n' """
+    run(job + r"1 '\0353'")
+    equal(run.said, "")
+    run(job + r"2 '\0201'", 5)
+    equal(run("consume t --jq .name"), ["Zo\u00eb"])
 
 
 def test_endless_command(root):

@@ -5,29 +5,17 @@ import gzip
 import shutil
 
 import search_path  # noqa: F401
-from harness import equal, eventually, main
+from harness import equal, main
 from shell import Shell
 
 
 def test_dumps(root):
     run = Shell(root)
-    run("produce t --input tsv-escaped", text="1\tAna\n2\tBob\n")
+    run("produce t --input tsv-escaped", 5, "1\tAna\n2\tBob\n")
     assert "--no-header --columns" in run.said.splitlines()[1], run.said
     run.append("table", "PAR1\x15\x04\n")
     run("produce t table --resume state", 5)
     assert "Parquet" in run.said, run.said
-
-
-def test_follower_learns_its_header(root):
-    run = Shell(root)
-    run("topics create t")
-    (run.folder / "drop").mkdir()
-    said = run.start("produce t 'drop/*' -f --input csv --resume state --transaction --settle 0s", "said")
-    for n, header in enumerate(["name,city"] * 3 + ["Ana,Rome"]):
-        run.append("new", f"{header}\nBob,{n}\n")
-        (run.folder / "new").rename(run.folder / f"drop/{n}.csv")
-        eventually("the row", lambda n=n: len(run("consume t")) == n + 1)
-    assert "usual column names" in said.read_text()
 
 
 def test_java_archives(root):

@@ -106,16 +106,18 @@ def test_fields(root):
 
 def test_what_follows_the_seconds(root):
     run = Shell(root)
-    for n, (given, line, hour, warns) in enumerate((
-            ("auto", "Mar 4 10:00:05 PST 2020", 9, True), ("auto", "Mar 4 10:00:05 Asia/Tokyo]", 9, True),
-            ("auto", "Mar 4 10:00:05 pm-node1", 9, False), ("auto", "Mar 4 10:00:05 WEST-1", 9, False),
-            ("auto", "Mar 4 10:00:05 ERROR 2003 (HY000)", 9, False), ("auto", "Mar 4 10:00:05PM", 21, False),
-            ("[%FT%TZ]", "[2020-03-04T10:00:05Z]", 10, False), ("%T UTC %F", "10:00:05 UTC 2020-03-04", 10, False),
-            ("%T-%d-%m-%Y", "10:00:05-04-03-2020", 9, False), ("%F %T%:z", "2020-03-04 10:00:05+03:00", 7, False))):
+    for line in "Mar 4 10:00:05 PST 2020", "Mar 4 10:00:05 Asia/Tokyo]":
+        run("produce foreign --timestamp-format auto", 5, line)
+        assert "set TZ" in run.said, run.said
+    for n, (given, line, hour) in enumerate((
+            ("auto", "Mar 4 10:00:05 pm-node1", 9), ("auto", "Mar 4 10:00:05 WEST-1", 9),
+            ("auto", "Mar 4 10:00:05 ERROR 2003 (HY000)", 9), ("auto", "Mar 4 10:00:05PM", 21),
+            ("[%FT%TZ]", "[2020-03-04T10:00:05Z]", 10), ("%T UTC %F", "10:00:05 UTC 2020-03-04", 10),
+            ("%T-%d-%m-%Y", "10:00:05-04-03-2020", 9), ("%F %T%:z", "2020-03-04 10:00:05+03:00", 7))):
         run.append(f"{n}.log", line + "\n")
         os.utime(run.folder / f"{n}.log", (1_600_000_000, 1_600_000_000))
         run(f"produce t{n} {n}.log --timestamp-format '{given}'")
-        equal((line, "set TZ" in run.said, times(run, f"t{n}")), (line, warns, [f"2020-03-04T{hour:02}:00:05.000Z"]))
+        equal((line, run.said, times(run, f"t{n}")), (line, "", [f"2020-03-04T{hour:02}:00:05.000Z"]))
 
 
 def test_dates_and_unread_text_in_fields(root):

@@ -22,6 +22,10 @@ def count(run, topic):
     return len(run(f"consume {topic} -F '%o\\n'"))
 
 
+def configs(run, topic):
+    return json.loads("".join(run(f"topics describe {topic} -J")))[0]["configs"] or ""
+
+
 def refused(run, line, text=""):
     run(line, None, text)
     assert "retention.ms" in run.said and "--timestamp-from now" in run.said, (line, run.said)
@@ -78,7 +82,7 @@ def test_stages_and_copies(root):
         for source in "forever", "short":
             run(f"produce {source} -J", text=aged(1, 30, 30))
         for n, job in enumerate(("consume S -g T --to T", "consume S -g T --jq . --to T",
-                                 "consume S -g T --stream --exec cat --to T", "consume S -g T -J --pipe cat --to T",
+                                 "consume S -g T -J --pipe cat --to T",
                                  "replay S --speed max --to-topic T", "replay S --speed max --jq . --to-topic T")):
             run(f"topics create t{n} {WEEK}")
             job_of = job.replace(" T", f" t{n}") + " -o 1"
@@ -86,6 +90,9 @@ def test_stages_and_copies(root):
             equal((job, count(run, f"t{n}")), (job, 0))
             run(job_of.replace(" S", " short").replace("-g t", "-g u"))
             equal((job, run.said), (job, ""))
+        run(f"topics create restamped {WEEK}")
+        run("consume forever -g restamped --stream --exec cat --to restamped -o 1")
+        equal((run.said, count(run, "restamped --during 1m..")), ("", 2))
 
 
 def test_the_default_of_a_broker(root):
@@ -97,8 +104,7 @@ def test_the_default_of_a_broker(root):
     run("produce fresh -J", text=aged(1))
     run("produce history -J", text=aged(30, 20))
     refused(run, "produce limited -J --config-topic retention.ms=7d", aged(30))
-    equal([json.loads(run(f"topics describe {topic} -J")[0])["configs"].get("retention.ms")
-           for topic in ("fresh", "history")], [None, "-1"])
+    equal([configs(run, topic) for topic in ("fresh", "history")], ["", "retention.ms=-1"])
     for run.where in broker, ["-d", "log"]:
         refused(run, "produce target -J", aged(30))
         run("replay source -o 1 --speed max --to-topic target")
@@ -116,7 +122,7 @@ def test_without_rights(root):
         run(f"produce {topic} -J", text=aged(30))
         equal(run.said, "")
     run.where = ["-d", "log"]
-    equal(json.loads(run("topics describe new -J")[0])["configs"]["retention.ms"], "-1")
+    equal(configs(run, "new"), "retention.ms=-1")
 
 
 if __name__ == "__main__":

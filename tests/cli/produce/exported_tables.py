@@ -12,6 +12,7 @@ def load(root, topic, text, options, status=0):
     """Appends to the topic's file and loads it. Returns stderr and all records of the topic."""
     with Path(root, topic).open("a", encoding="utf-8") as file:
         file.write(text)
+    spool(f"{root}/log", "topics", "create", topic, "--if-not-exists")
     done = subprocess.run([SPOOL, "-d", "log", "produce", topic, topic, "--input", *options.split()], cwd=root,
                           check=False, stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8")
     assert done.returncode == status, (text, options, done.returncode, done.stderr)
@@ -54,14 +55,15 @@ def test_numbers(root):
         "; int": {"3.0": "3", "-3.00": "-3", "3,0": "3", "0.000": "0", "1000.000": "1000", " 07.0 ": "7",
                   "9007199254740993.0": "9007199254740993"},
         "; number": {"1250,50": "1250.50", "0,250": "0.250", "1250,500": "1250.500", "-1,25": "-1.25",
-                     "1,5E+03": "1.5e03", "1.250": "1.250"},
+                     "1,5E+03": "1.5e03", "0.250": "0.250", "1.25": "1.25"},
         ", int": {"3.0": "3"},
+        ", number": {"1.250": "1.250"},
     }
     refused = {
         "; int": {"1.000": "1000 or 1.000", "-12,000 ": "-12000 or -12.000", "3.5": "not an integer",
                   "1e0": "not an integer", "1.0e0": "not an integer", "1.000.000": "not an integer"},
         "; number": {"1,250": "1250 or 1.250", "+999,999": "999999 or 999.999", "1.250,50": "not a number",
-                     "1,2,3": "not a number", ",": "not a number"},
+                     "1,2,3": "not a number", ",": "not a number", "1.250": "1250 or 1.250"},
         "; bool": {"1.0": "not true or false"},
         ", number": {"1,5": "not a number", "1,250": "1250 or 1.250"},
         "| number": {"1,5": "not a number"},

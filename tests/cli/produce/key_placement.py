@@ -87,7 +87,7 @@ def test_dumps_go_into_any_partition_count(root):
             run(f"produce hashed{count} -K: --partitions {count}", text=keys(0, 100))
             dump(run, f"hashed{count}", f"dump{count}")
         for n, way in enumerate(("", "", "", "--resume s3", "--resume s4 --transaction", "--exec cat --batch 50",
-                                 "--resume s6 --jq .")):
+                                 "--resume s6 --jq '$value'")):
             before, after = rng.sample((1, 2, 3, 6), 2)
             if rng.random() < 0.5:
                 run(f"topics create t{n} -p {after}")

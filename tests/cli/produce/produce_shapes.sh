@@ -30,8 +30,7 @@ stored '{"a":{"b":1}};{"c":2};[1,2];"s";12;'
 load '[1,\n{"a":\nNaN}]' --input json
 refused "line 2, array element 2: not JSON: unexpected 'NaN' on line 3"
 load '[1,23' --input json
-refused 'may be truncated'
-expect_eq 1 "$(records "t$n")"
+refused 'may be truncated' 'nothing is stored'
 load '[1,' --input json
 refused "no closing ']'"
 load '"\344"' --input json
@@ -78,9 +77,10 @@ stored "$rows"
 load 'Report,May\n\na,b\n1,2\n' --input csv
 expect_err_has '--skip-lines 2'
 load '1,2\n3,4\n' --input csv
-expect_err_has 'looks like data'
-load 'a, b\n1, 2\n' --input csv
-expect_err_has "' b' keeps its blanks"
+refused 'may be a row of data' --no-header
+load 'a, b ," c"\n1, 2,3\n' --input csv
+expect_ok
+stored '{"a":"1","b":" 2"," c":"3"};'
 load 'a,a\n1,2\n' --input csv --strict
 refused "two columns named 'a'"
 for row in '1' '1,2,3,4' '\344,2' '"1"x,2' '1,"2' 'a,b,'; do
@@ -98,8 +98,7 @@ stored 'E two;'
 for options in -l -J '--input json' '--record-start .' '-F %v\n'; do
 	# shellcheck disable=SC2086
 	load 'junk\n[\n{"value":{"k":1},"k":1}\n{"value":{}}\n' $options --skip-lines 2 --key-from .k
-	refused 'line 4'
-	expect_eq 1 "$(records "t$n")"
+	refused 'line 4' 'nothing is stored'
 done
 printf 'head\nbody\n' >lines
 load '' --skip-lines 1 lines lines

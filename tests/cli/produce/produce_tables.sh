@@ -4,8 +4,8 @@
 . "$(dirname "$0")/../common.sh"
 
 printf 'id,price,paid,note\n007,1.50,T,1\n8,,no,\n9,x,1,\n' >in.csv
-run spool produce typed in.csv --input csv --columns id:int,price:number,paid:bool
-expect_status 5
+run spool produce typed in.csv --input csv --columns id:int,price:number,paid:bool --on-bad skip
+expect_status 0
 expect_err_has "line 4: column \"price\" has 'x', which is not a number"
 run spool consume typed
 expect_out '{"id":7,"price":1.50,"paid":true,"note":"1"}\n{"id":8,"price":null,"paid":false,"note":""}\n'

@@ -26,8 +26,9 @@ expect_out '0,2,'
 printf 'much\ntoo long' >long
 run spool produce limited -w --max-record-bytes 5 small long small
 expect_status 5
-expect_err_has "'long' record 1: 13 bytes or more, and --max-record-bytes is 5"
-expect_eq x "$(spool consume limited -D '')" 'what came before'
+expect_err_has "'long' record 1: 13 bytes or more, and --max-record-bytes is 5" 'nothing is stored'
+run spool consume limited
+expect_status 3
 run spool produce skipped -w --max-record-bytes 5 --on-bad skip long small long small
 expect_status 0
 expect_err_has '2 bad records were skipped'

@@ -55,12 +55,16 @@ def bad_records():
 
 def plain_load():
     Path("in").write_text("a:1\nb\nc:3\n")
-    stopped = stops("spool produce t in -K:", status=5)
-    stopped.hint(SKIP)
-    assert "remove them from the input" in stopped.hints[0], stopped
+    from_file = stops("spool produce t in -K:", status=5)
+    from_file.hint(SKIP)
+    from_pipe = stops("cat in | spool produce piped -K:", status=5)
+    from_pipe.hint(SKIP)
+    assert "remove them from the input" in from_pipe.hints[0], from_pipe
+    Path("in").write_text("a:1\nb:2\nc:3\n")
+    from_file.rerun()
     Path("in").write_text("b:2\nc:3\n")
-    stopped.rerun()
-    assert values("t") == list("123")
+    from_pipe.rerun()
+    assert values("t") == values("piped") == list("123")
 
 
 def tables():

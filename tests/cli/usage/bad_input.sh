@@ -50,7 +50,9 @@ head -c 101 /dev/zero | tr '\0' x >long
 printf 'short\n%s\nnext\n' "$(cat long)" >long.in
 run spool produce limited --max-record-bytes 100 <long.in
 expect_status 5
-expect_err_has 'line 2' 100
+expect_err_has 'line 2' 100 'nothing is stored'
+run sh -c 'cat long.in | spool produce limited --max-record-bytes 100'
+expect_status 5
 run spool consume limited
 expect_out 'short\n'
 run spool produce given --max-record-bytes 3 --value 123 --value 1234 --value 5

@@ -143,6 +143,9 @@ SITUATIONS = [
 
 # The page, a phrase from it, and the differences that it explains.
 DOCUMENTED = [
+    ("spool-produce.1", "spool checks regular files before it loads them",
+     Difference(".*: (default|strict)", "produce", {"stored": []}),
+     Difference("dry run, (keyless|too large)", "produce", {"printed": 0})),
     ("spool-json.7", "Any other run of consume or replay skips the record with a warning",
      Difference("where, .*: default", "replay", ends([A, B]))),
     ("spool-json.7", "In consume and replay, `--strict` overrides this for `--where`",

@@ -101,6 +101,8 @@ def test_changing_the_encoding_never_repeats_or_loses_a_line(root):
 def test_a_bad_row_names_the_way_on(root):
     append(root, "late", b"id,city\n1,Oslo\n2,Bern,CH\n")
     said = run(root, "produce t late --input csv", 5)
+    assert said.index("nothing is stored") < said.index("--on-bad skip"), said
+    said = run(root, "produce t late --input csv --exec cat", 5)
     assert said.index("would store them again") < said.index("--on-bad skip"), said
     for options in ["--key-from .ID", "--timestamp-from .at", "--columns town:int"]:
         said = run(root, f"produce t late --input csv {options}", 5)

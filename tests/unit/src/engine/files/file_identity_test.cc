@@ -119,6 +119,7 @@ TrackedFile track(const Input& file) {
   if (file.is(kUnread) || file.is(kInterrupted) || out.refused) return out;
   out.progress = file.is(kLeaving) ? Progress::kLeaving : Progress::kStored;
   out.stored = out.head = out.tail = TextChecksum::of(file.text);
+  out.has_records = !file.text.empty();
   out.lead = TrackedFile::lead_of(file.text);
   return out;
 }
