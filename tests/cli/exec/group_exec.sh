@@ -22,7 +22,7 @@ expect_status 1
 expect_err_has 'status 42'
 expect_eq 2 "$(committed bad)" committed
 expect_file finished '1\n2\n3\n'
-run spool consume t -g bad -c 1
+run spool consume t -g bad --peek -c 1
 expect_out '3\n'
 
 # Several at a time, the rest at the end.
@@ -93,7 +93,7 @@ printf 't 0 17\n' >acks.txt
 run spool consume t -g ahead --ack-fd 4 4<acks.txt
 expect_status 5
 expect_err_has 'was not printed'
-expect_eq '' "$(committed ahead)" committed
+expect_eq 0 "$(committed ahead)" committed
 
 # What was acknowledged of a topic says nothing of the one that is made anew under its name.
 mkfifo said
@@ -112,7 +112,7 @@ eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143
-expect_eq '' "$(spool groups export remade)" committed
+expect_eq remade,0,0 "$(spool groups export remade)" committed
 
 # A reader that says nothing is waited for as long as --timeout says.
 run timeout 20 spool consume t -g silent --ack-fd 8 --timeout 300ms

@@ -4,6 +4,7 @@
 
 import os
 import random
+import shutil
 import subprocess
 import time
 
@@ -74,6 +75,21 @@ def test_a_reader_that_begins_late_does_not_get_the_last_record_with_the_first(r
     equal(job.stdout.read(8192), b"1\n2\n")
     leave(job)
     equal(committed(root, "g"), 0)
+
+
+def test_an_output_file_is_synced_before_the_commit(root):
+    if not shutil.which("strace") or subprocess.call(["strace", "-o", os.devnull, "true"]) != 0:
+        print("skipped: strace cannot trace")
+        return
+    spool(root, "produce", "t", input=b"1\n2\n3\n")
+    # LeakSanitizer cannot work under strace.
+    failing = "strace -f -o /dev/null -E ASAN_OPTIONS=detect_leaks=0 -P out -e inject=fdatasync:error=EIO"
+    acks = "--ack-fd 3 3< <(until grep -q 3 out; do sleep 0.02; done; echo t 0 2)"
+    for n, options in enumerate(["", "--commit end", "--exec cat", "--stream --exec cat", "--pipe cat", acks]):
+        for tracer, status, position in (failing, 1, 0), ("", 0, 3):
+            line = f'exec >out; {tracer} "$0" consume -d . t -g g{n} {options}'
+            done = subprocess.run(["bash", "-c", line, SPOOL], cwd=root, stderr=subprocess.PIPE, check=False)
+            equal((line, done.returncode, committed(root, f"g{n}")), (line, status, position))
 
 
 if __name__ == "__main__":
