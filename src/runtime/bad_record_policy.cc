@@ -12,7 +12,7 @@ BadRecordPolicy::Action BadRecordPolicy::action(RecordFault fault) const {
     case RecordFault::kUntestable:
     case RecordFault::kUnprintable:
       // A search must get through a topic of mixed values, and the topic still has the record.
-      if (!reads_text && (strict || (searches && !dead_letter))) return Action::kSkip;
+      if (!reads_text && (dead_letter ? strict : searches)) return Action::kSkip;
       break;
     case RecordFault::kRefused:
       if (!reads_text) return unless_skipped;
@@ -28,9 +28,11 @@ std::string_view BadRecordPolicy::skip_hint(RecordFault fault) const {
   if (!stops(fault) || fault == RecordFault::kCommand) return {};
   if (fault == RecordFault::kUndecodable)
     return strict ? "" : "--skip-undecodable skips such records";
+  if (fault == RecordFault::kRefused)
+    return reads_text ? "--on-bad skip leaves such results out" : "";
   if (!reads_text)
-    return strict || fault == RecordFault::kRefused ? "" : "--on-bad skip leaves out such records";
-  if (fault == RecordFault::kRefused) return "--on-bad skip leaves such results out";
+    return strict ? "--on-bad skip in place of --strict leaves out such records"
+                  : "--on-bad skip leaves out such records";
   return "fix the cause and run the command again, or leave out bad records with --on-bad skip";
 }
 

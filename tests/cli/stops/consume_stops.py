@@ -32,11 +32,11 @@ def damaged():
 
 def strict():
     run("spool produce in", "1\ntext\n2\n")
-    stops(f"{COPY} --where '. > 0' --strict").hint("without --strict")
-    run(f"{COPY} --where '. > 0'")
+    option = stops(f"{COPY} --where '. > 0' --strict", status=5).option("(.*) in place of --strict")
+    run(f"{COPY} --where '. > 0' {option}")
     run("seq 3 5 | spool produce in; spool topics trim in -o 4 --yes")
     stops(f"{COPY} --strict").hint("without --strict")
-    run(COPY).rerun("--strict")
+    run(COPY, status=1).rerun("--strict")
     assert values("out") == ["1", "2", "4", "5"]
 
 

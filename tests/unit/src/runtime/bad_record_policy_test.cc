@@ -22,14 +22,23 @@ TEST(BadRecordPolicy, ProduceLeavesOutNothingUnasked) {
   EXPECT_EQ(actions_of({.reads_text = true, .dead_letter = true, .strict = true}, faults), "ddddd");
 }
 
-TEST(BadRecordPolicy, ReadersSkipWhatTheyCannotTestOrPrint) {
+TEST(BadRecordPolicy, SearchesSkipWhatTheyCannotTestOrPrint) {
   using enum RecordFault;
   const auto faults = {kUndecodable, kUntestable, kUnprintable, kTransform, kCommand, kRefused};
   EXPECT_EQ(actions_of({}, faults), "xssxxx");
   EXPECT_EQ(actions_of({.skip_undecodable = true}, faults), "sssxxx");
-  EXPECT_EQ(actions_of({.dead_letter = true}, faults), "ddsddd");
-  EXPECT_EQ(actions_of({.dead_letter = true, .skip_undecodable = true}, faults), "sdsddd");
+  EXPECT_EQ(actions_of({.dead_letter = true}, faults), "dddddd");
+  EXPECT_EQ(actions_of({.dead_letter = true, .skip_undecodable = true}, faults), "sddddd");
   EXPECT_EQ(actions_of({.dead_letter = true, .strict = true}, faults), "dssddd");
+}
+
+TEST(BadRecordPolicy, ReadersThatCommitLeaveOutNothingUnasked) {
+  using enum RecordFault;
+  const auto faults = {kUndecodable, kUntestable, kUnprintable, kTransform, kCommand, kRefused};
+  EXPECT_EQ(actions_of({.searches = false}, faults), "xxxxxx");
+  EXPECT_EQ(actions_of({.strict = true, .searches = false}, faults), "xxxxxx");
+  EXPECT_EQ(actions_of({.on_bad_skip = true, .searches = false}, faults), "xsssxx");
+  EXPECT_EQ(actions_of({.dead_letter = true, .searches = false}, faults), "dddddd");
 }
 
 TEST(BadRecordPolicy, HintsNameOnlyOptionsThatHelp) {
