@@ -104,11 +104,13 @@ def test_a_partition_that_loses_its_leader_holds_up_no_other(root):
     run = Shell(root)
     first = cluster.servers[1]
     run.where = ["-b", first.address]
-    eventually("the topic", lambda: run("topics create t -p 3 -r 1 -c retention.ms=-1", None) is not None and
-               sorted(p[1] for p in partitions(first, "t").values()) == [1, 2, 3])
+    eventually("all nodes", lambda: run("topics create probe -r 3", None) is not None and partitions(first, "probe"))
+    cluster.all_in_sync("probe")
+    run("topics create t -p 3 -r 1 -c retention.ms=-1")
+    eventually("the leaders", lambda: sorted(p[1] for p in partitions(first, "t").values()) == [1, 2, 3])
     away = next(number for number, p in partitions(first, "t").items() if p[1] == 3)
     run(r"produce t -F '%p %T %v\n' -X batch.size=16384",
-        text="".join(f'{n % 3} {FIRST_MS + n} {{"n":{n},"k":1,"pad":"{"x" * 200}"}}\n' for n in range(9000)))
+        text="".join(f'{n % 3} {FIRST_MS + n} {{"n":{n},"k":1,"pad":"{"x" * 3000}"}}\n' for n in range(9000)))
     # The preview blocks on its pipe, so the node dies while most of the backlog is unread.
     stage = subprocess.Popen([SPOOL, *run.where, *"consume t -f -g g --key-from .k --to out --dry-run".split(),
                               "-X", "fetch.max.bytes=32768"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

@@ -30,7 +30,7 @@ check() {
 	double='read -r n; test "$n" != x && echo $((n * 2))'
 	for mode in --jobs=2 --stream; do
 		printf '1\n2\nx\n4\n' >a.log
-		set -- produce "t${mode%=*}" a.log --resume "$mode.state" "$mode" --summary
+		set -- produce "t${mode%=*}" a.log --resume "./$mode.state" "$mode" --summary
 		[ "$mode" != --stream ] || double='while read -r n; do test "$n" != x || exit 3; echo $((n * 2)); done'
 		run spool "$@" --exec "$double"
 		expect_status 1
@@ -95,7 +95,7 @@ check() {
 
 check
 for options in 'replay in' 'replay in --to-dir x --verbatim' 'replay in --to-dir x --groups g' \
-	'replay in --to-dir x --origin-headers' 'replay in --to-dir x -f -c 1' 'produce -J' \
+	'replay in --to-dir x --origin-headers --batch 2' 'replay in --to-dir x -f -c 1' 'produce -J' \
 	'produce t five -w --stream' 'produce t five --source-key --batch 2' 'produce t five --resume s -c 1'; do
 	# shellcheck disable=SC2086  # several words
 	run spool $options --exec cat

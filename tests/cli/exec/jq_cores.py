@@ -74,14 +74,16 @@ def test_a_failure_stops_at_its_record(root):
 
 
 def test_a_failure_of_the_last_record(root):
-    compare(prepare(root, {COUNT - 1: FAILS_LATE}), ("", 5))
+    run = prepare(root, {COUNT - 1: FAILS_LATE})
+    compare(run, ("", 5), jobs=["resume", "consume", "replay"])
+    compare(run, ("", 5), ("-c 4000", 0), jobs=["produce"])  # the first step stores nothing
 
 
 def test_dead_letters_and_skipped_records(root):
     rand = random.Random(SEED)
     run = prepare(root, {n: rand.choice([FAILS_LATE, "not JSON", "7"]) for n in rand.sample(range(COUNT), 8)})
     compare(run, ("--dead-letter dlq", 0))
-    compare(run, ("--on-bad skip", 0), jobs=["produce", "resume"])
+    compare(run, ("--on-bad skip", 0))
 
 
 def test_max_failures(root):

@@ -185,9 +185,9 @@ def test_what_is_not_kept(root):
     run("produce t -K:", text="a:1\nk:2\nk:3\nb:4\nc:5\n")
     command = ('[ $SPOOL_KEY != b ] || yes | head -c 2000000; n=$(cat); { echo $n; [ $n != 2 ] || exit 22; } | '
                'sh job.sh')
-    gated(run, stop="1 4", command=command)
+    gated(run, "--dead-letter dead", "1 4", command=command)
     assert "3 finished jobs will run again," in run.said, run.said
-    equal(gated(run, command=command)[1], ["1", "2", "3", "4"])
+    equal(gated(run, "--dead-letter dead", command=command)[1], ["1", "2", "3", "4"])
 
 
 def test_invalid_output_is_not_stuck(root):

@@ -79,7 +79,7 @@ def stages():
             ("cat | (sed '$q3' | sort)", False, True),
             ('n=$(sed \'$q3\' | sort); echo "$n"', False, True),
             ('cat; echo $((1 | 2)) "$(false || echo "|")"', False, False),
-            ("set -o pipefail; cat | (sed '$q3' | sort)", False, False)):
+            ("set -o pipefail; cat | (sed '$q3' | sort)", True, False)):
         shell = subprocess.run(["bash", "--norc", "-c", command], input="1\n2\n3\n", capture_output=True, text=True,
                                check=False)
         for batch in ("", "--batch 3"):

@@ -41,14 +41,14 @@ exec 8>&-
 spool produce uploads upload --resume uploads.state --complete --pipe 'wc -l'
 stored uploads 4
 
-# A failure of any stage stores nothing, and the advice for status 1 works.
+# A failure of any stage stores nothing, but status 1 of diff is a failure only under pipefail.
 seq 3 | spool produce in
 for job in 'produce failed a.log --resume p.state' 'consume in -g g --to failed' \
 	'replay in --speed max --to-topic failed --resume r.state'; do
 	before=$(records failed 2>/dev/null)
 	# shellcheck disable=SC2086  # a list of words
 	set -- spool $job --pipe
-	run "$@" 'cat | diff /dev/null - | wc -l'
+	run "$@" 'set -o pipefail; cat | diff /dev/null - | wc -l'
 	expect_status 1
 	expect_err_has 'stage 2 of 3' '{ diff /dev/null - || [ $? = 1 -o $? = 141 ]; }'
 	for command in 'no-such-program | cat' 'grep -E "(" | cat' 'grep 1 <missing' 'cat; kill -PIPE $$'; do
@@ -56,7 +56,7 @@ for job in 'produce failed a.log --resume p.state' 'consume in -g g --to failed'
 		expect_status 1
 	done
 	expect_eq "$before" "$(records failed)"
-	run "$@" 'cat | { diff /dev/null - || [ $? = 1 ]; } | wc -l'
+	run "$@" 'cat | diff /dev/null - | wc -l'
 	expect_ok
 done
 stored failed '4 4 4'
@@ -74,7 +74,7 @@ stored cut ''
 
 # Unread input is reported, and ends an endless pipe.
 seq 500000 >many
-run spool produce heads many --resume heads.state --pipe 'head -n 1'
+run spool produce heads many --resume heads.state --pipe 'sed q'
 expect_err_has 'read only'
 yes | spool produce heads --pipe 'head -n 2' 2>err
 stored heads '1 y y'

@@ -4,7 +4,7 @@
 import time
 
 import search_path  # noqa: F401
-from harness import equal, main
+from harness import Server, equal, main
 from shell import Shell
 
 DAY_MS = 86_400_000
@@ -26,6 +26,28 @@ def test_a_result_keeps_its_time_unless_the_target_would_delete_it(root):
             run(job.replace("OUT", f"out{n}"))
             equal((job, run.said, run(f"consume out{n} -F '%k %h %v\\n'")), (job, "", ["k h=v one", "  two", "  three"]))
             equal((job, config, [int(t) == old for t in run(f"consume out{n} -F '%T\\n'")]), (job, config, [keeps] * 3))
+
+
+def test_an_unreadable_retention_counts_as_seven_days(root):
+    run, now = Shell(root), int(time.time() * 1000)
+    run("topics create in out -c retention.ms=-1")
+    for days in 8, 6:
+        run(f"produce in --timestamp @{now - days * DAY_MS}", text="old\n")
+    run("serve acls create --topic out --allow-principal 'User:*' --operation All")
+    run("serve acls create --topic out --deny-principal 'User:*' --operation DescribeConfigs")
+    run.where = ["-b", Server(run.folder / "log", "-c", "allow.everyone.if.no.acl.found=true", "-c",
+                              "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer").address]
+    run("consume in -g g --to out --exec cat")
+    renewed, kept = map(int, run("consume out -F '%T\\n'"))
+    equal((renewed >= now, kept), (True, now - 6 * DAY_MS))
+
+
+def test_results_of_a_batch_inherit_nothing(root):
+    run, now = Shell(root), int(time.time() * 1000)
+    run(f"produce in -k k -H h=v --timestamp @{now - DAY_MS}", text="one\n")
+    for n, program in enumerate(["--batch 2 --exec cat", "--pipe cat"]):
+        run(f"consume in -g g{n} --to out{n} {program}")
+        equal(run(f"consume out{n} -F '%K %H %v' --where '$timestamp >= {now}'"), ["-1 0 one"])
 
 
 def test_no_result_keeps_the_headers_of_a_dead_letter(root):
@@ -52,6 +74,8 @@ def test_replay_keeps_all_results_of_a_compacted_topic(root):
 def test_a_run_that_commits_stops_at_an_untested_record(root):
     for run in Shell(root), Shell(root, True):
         run("produce in", text='{"n":1}\noops\n{"n":3}\n')
+        run("produce blank", text="\n \t\n1\n")
+        equal((run("consume blank -g blank --where '. > 0'"), run.said), (["1"], ""))
         for n, test in enumerate(["--where '.n > 0'", "--jq '{n}'"]):
             for job in f"consume in -g print{n}", f"consume in --offsets-file offsets{n}":
                 equal((job, run(f"{job} {test}", 5), run(f"{job} {test}", 5)), (job, ['{"n":1}'], []))

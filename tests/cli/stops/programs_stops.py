@@ -111,7 +111,7 @@ def skipped_record_of_a_resumed_job():
                     stopped.follow("skip only", status=int("produce" in job)).lacks("skip only|dead-letter")
             run(f"{job} {program.removeprefix('-f')}")
             assert values(f"{name}.out") == GOOD * 2, (job, program)
-    for n, option in enumerate(("--grep '[x03]'", "--skip-lines 1", "--input csv")):
+    for n, option in enumerate(("--grep '[x03]'", "--skip-lines 1", "--input csv --skip-lines 0")):
         for name, job in jobs(kinds=["produce"]):
             stopped = stops(f"{job} {option} --exec '{CRASH}'")
             stopped.follow("skip only", status=1)
@@ -131,7 +131,7 @@ def skip_passes_no_earlier_failure():
     stopped = stops("spool consume in -g g -j 2 --joblog ended --exec "
                     "'grep -q 2 || until [ -s ended ]; do sleep 0.02; done; false'")
     stopped.follow("skip only")
-    assert values("in", "-g g") == ["2"]
+    assert values("in", "-g g --peek") == ["2"]
 
 
 def status_1():
@@ -218,8 +218,10 @@ def nulls():
     for n, job in enumerate(("consume in -g {0} --to {0}", "replay in --speed max --to-topic {0}")):
         done = run(f"spool {job.format(f'lost{n}')} -K: --pipe cat")
         assert "tombstone" in done.err and "null key" in done.err, done
-        quiet = run(f"spool {job.format(f'quiet{n}')} -K: --exec cat -q")
+        quiet = run(f"spool {job.format(f'quiet{n}')} -K: --batch 2 --exec cat -q")
         assert "tombstone" in quiet.err and "null key" not in quiet.err, quiet
+        assert not run(f"spool {job.format(f'each{n}')} -K: --exec cat -q").err
+        assert values(f"each{n}", r"-F '%S\n'") == ["-1", "1"]
         assert not run(f"spool {job.format(f'out{n}')} -K: --pipe cat {done.option('--null-marker [A-Z]+')}").err
         assert values(f"out{n}", r"-F '%K %S\n'") == ["1 -1", "-1 1"]
 

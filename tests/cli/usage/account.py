@@ -41,13 +41,14 @@ def test_every_record_has_one_fate(root):
                    for n, kind in enumerate(kinds)).encode()
     kept, other, broken, fails = map(kinds.count, ("kept", "other", "broken", "fails"))
     wanted = ["--where", '.kind != "other"']
+    skipping = [*wanted, "--on-bad", "skip"]
     for n, where in enumerate(places(root)):
         equal(counted(where, "produce", "t", "-K:", "--on-bad", "skip", "--partitions", "2",
                       stdin=text + b"no key\n")[0], (41, 40, 0, 1, 0, 0))
         copied = (40, kept + fails, other, broken, 0, 0)
         equal(counted(where, "consume", "t", *wanted)[0], copied)
-        equal(counted(where, "consume", "t", *wanted, "-g", "copy", "--to", "copy")[0], copied)
-        replay = ["replay", "t", *wanted, "--speed", "max", "--to-topic", "again", "--resume", f"{root}/{n}.state"]
+        equal(counted(where, "consume", "t", *skipping, "-g", "copy", "--to", "copy")[0], copied)
+        replay = ["replay", "t", *skipping, "--to-topic", "again", "--resume", f"{root}/{n}.state"]
         equal(counted(where, *replay)[0], copied)
         equal(counted(where, *replay)[0], (0,) * 6)
         worker = 'while read -r v; do case $v in *fails*) exit 1;; esac; echo "$v"; done'
@@ -92,8 +93,8 @@ def test_a_loss_is_reported_once(root):
         equal((counts, out, run(where, "groups", "export", "g")), ((0,) * 6, b"", b"t,0,3\n"))
         counted(where, "replay", "t", "-o", "3", "-f", "--to-topic", "copy", "--strict", status=1)
         equal(counted(where, "consume", "t", "-o", "1:3")[0], (0, 0, 0, 0, 0, 2))
-        counts, said, _ = counted(where, "consume", "t", "-g", "g")
-        equal((counts, len(said)), ((3, 3, 0, 0, 0, 4), 1))
+        counts, said, _ = counted(where, "consume", "t", "-g", "g", status=1)
+        equal((counts, len(said)), ((3, 3, 0, 0, 0, 4), 2))  # the offsets, and the reason for the status
         equal(counted(where, "consume", "t")[:2], ((3, 3, 0, 0, 0, 0), []))
 
 
@@ -143,8 +144,7 @@ def test_what_stdout_refuses_is_not_written(root):
 
 def test_doubtful_results_get_a_warning(root):
     spool(root, "produce", "t", input=b"1\n2\n")
-    for group, command, warning in (("a", "false | cat", "as successful"), ("b", r"printf '{\n}\n'", "indented JSON"),
-                                    ("c", "cat", None)):
+    for group, command, warning in ("a", r"printf '{\n}\n'", "indented JSON"), ("b", "cat", None):
         _, said, _ = counted(["-d", root], "consume", "t", "-g", group, "--exec", command, "--to", "out")
         equal([warning in line for line in said], [True] if warning else [])
 
