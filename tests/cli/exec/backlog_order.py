@@ -59,6 +59,14 @@ def test_each_way_of_mixing(root):
                 equal((out, stored(run, out)), (out, numbers))
 
 
+def test_an_external_program_gets_one_partition_after_the_other(root):
+    run = Shell(root)
+    load(run, "t", range(50))
+    run("consume t -g g --pipe cat --key-from .k --to out")
+    equal(stored(run, "out"), stored(run, "t"))
+    assert stored(run, "t") != list(range(50))
+
+
 def test_runs_that_stop_within_the_backlog(root):
     rng = random.Random(SEED)
     for run in shells(root):
