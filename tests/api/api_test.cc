@@ -118,6 +118,13 @@ class ApiThreads : public testing::TestWithParam<bool> {
     });
     return out;
   }
+  /// Returns the result of the first read after the reader has joined its group.
+  static int first_read(const Reader& from) {
+    const spool_record* record = nullptr;
+    int result = SPOOL_AGAIN;
+    until([&] { return (result = spool_read(from.get(), 0, &record)) != SPOOL_AGAIN; });
+    return result;
+  }
   std::int64_t committed(const char* topic, int partition = 0) {
     std::int64_t offset = -1;
     EXPECT_THAT(spool_group_offset(dir_, "g", topic, partition, &offset),
@@ -180,10 +187,7 @@ TEST_P(ApiThreads, AGroupLearnsOfLostRecordsOnce) {
   from.reset();
   OK(spool_topic_trim(dir_, "t", 0, 2));
   from = reader("t", {"group=g"});
-  const spool_record* record = nullptr;
-  int result = SPOOL_AGAIN;
-  until([&] { return (result = spool_read(from.get(), 0, &record)) != SPOOL_AGAIN; });
-  FAILS(result, SPOOL_ERROR, "offsets 1 to 1 were deleted");
+  FAILS(first_read(from), SPOOL_ERROR, "offsets 1 to 1 were deleted");
   EXPECT_EQ(take(from), (Texts{"c", "d"}));
   // A program that has exited at the error does not get it again.
   from.reset();
@@ -740,7 +744,10 @@ TEST_P(ApiThreads, TellsOfRecordsThatWereDeletedBeforeTheyWereRead) {
   OK(spool_on_notice(
       dir_, [](void* to, const char* message) { *static_cast<std::string*>(to) += message; },
       &notices));
-  EXPECT_LT(take(reader("t", {"group=g"})).size(), 8);
+  from = reader("t", {"group=g"});
+  FAILS(first_read(from), SPOOL_ERROR, "t-0: offsets 1 to ");
+  EXPECT_LT(take(from).size(), 8);
+  from.reset();
   OK(spool_on_notice(dir_, nullptr, nullptr));
   EXPECT_THAT(notices, HasSubstr("t-0: offsets 1 to "));
 }

@@ -24,14 +24,18 @@ int main(int argc, char** argv) {
   checked(spool_open(getenv("SPOOL_DIR"), SPOOL_READ_WRITE, &dir));
   checked(spool_reader_open(dir, argv[2], (int32_t)strtol(argv[4], NULL, 10), settings, &reader));
   const spool_record* record = NULL;
-  int printed = 0;
-  while (checked(spool_read(reader, 0, &record)) != SPOOL_END) {
-    if (record == NULL) continue;
-    const char* const value = record->value.data != NULL ? record->value.data : "";
-    printed = printf("%" PRId64 " %.*s\n", record->offset, (int)record->value.size, value);
+  int status = 0;
+  for (int result = 0; (result = spool_read(reader, 0, &record)) != SPOOL_END;) {
+    /* Like the command, it reads on after a loss, and fails at the end. */
+    if (result == SPOOL_ERROR && status == 0) {
+      status = 1;
+    } else if (checked(result) == SPOOL_OK) {
+      const char* const value = record->value.data != NULL ? record->value.data : "";
+      printf("%" PRId64 " %.*s\n", record->offset, (int)record->value.size, value);
+    }
   }
-  if (printed) checked(spool_commit(reader));
+  checked(spool_commit(reader));
   spool_reader_close(reader);
   spool_close(dir);
-  return 0;
+  return status;
 }

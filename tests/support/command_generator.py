@@ -64,6 +64,7 @@ class Generator:
         self.random = random.Random(seed)
         self.partitions = {}
         self.groups = []
+        self.has_jobs = False  # whether a group may belong to a program or a stage
         self.records = 0
 
     def pick(self, *choices):
@@ -197,6 +198,7 @@ class Generator:
         delivery = self.pick("print", "print", "print", "exec", "ack", "to" if "-g" in store else "exec")
         handler = self.maybe(0.4 * single, "--exec 'grep -v \"[37]$\"'") or self.pick("--exec cat",
                                                                                     "--exec cat --batch 3")
+        self.has_jobs |= "-g" in store and delivery in ("exec", "to")
         if delivery == "print":
             commit = self.maybe(0.4, "--commit end", "--commit never", "--commit written")
             yield Step(words(command, flags, commit), output, offsets)
@@ -213,6 +215,8 @@ class Generator:
     def library(self):
         """$LIBRARY is api/consume.c on a directory, and the command itself with -b."""
         topic, group = self.topic(), self.pick("$G", "$G", "$H")
+        if self.has_jobs:  # The command would refuse their groups, and the library would not.
+            group = "${P}library"
         self.groups.append(group)
         yield Step(f"$LIBRARY consume {topic} -p {self.partition(topic)} -g {group} --reset "
                    f"{self.pick('earliest', 'latest')} -F '%o %v\\n'", offsets=f"spool groups export {group}")
