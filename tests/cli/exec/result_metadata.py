@@ -24,7 +24,8 @@ def test_a_result_keeps_its_time_unless_the_target_would_delete_it(root):
                 ("replay in --speed max --to-topic OUT --exec cat", "retention.ms=1d", False)]):
             run(f"topics create out{n} -c {config}")
             run(job.replace("OUT", f"out{n}"))
-            equal((job, run.said, run(f"consume out{n} -F '%k %h %v\\n'")), (job, "", ["k h=v one", "  two", "  three"]))
+            equal((job, run.said, run(f"consume out{n} -F '%k %h %v\\n'")),
+                  (job, "", ["k h=v one", "  two", "  three"]))
             equal((job, config, [int(t) == old for t in run(f"consume out{n} -F '%T\\n'")]), (job, config, [keeps] * 3))
 
 
