@@ -63,13 +63,13 @@ class RetentionGuard final : public RetentionCheck {
     if (topic_.renew_before_refusing()) update_cutoff();
     if (!passes() && steady_ms() >= age.next_look_ms) look_at_log(partition);
     if (passes() || lift_limit()) return {};
+    const auto alter = fmt::format("topics alter {} -c retention.ms=-1", shell_word(topic_.name()));
     return fail(
         Errc::kInvalid,
         fmt::format("the record is {} old, so topic '{}' would delete it at once: retention.ms={}",
                     human_seconds((SystemClock().now() - time) / 1000), topic_.name(), limit_ms_),
-        {"to keep such records, run: " +
-             producer_.options().command(
-                 fmt::format("topics alter {} -c retention.ms=-1", shell_word(topic_.name()))),
+        {is_new_in_dry_run() ? "to keep such records, give the new topic retention.ms=-1"
+                             : "to keep such records, run: " + producer_.options().command(alter),
          "or give them the current time with --timestamp-from now"});
   }
 

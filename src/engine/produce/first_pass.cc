@@ -1,5 +1,6 @@
 #include "engine/produce/first_pass.h"
 
+#include <algorithm>
 #include <mutex>
 #include <unistd.h>
 
@@ -52,6 +53,12 @@ ProduceOptions first_pass_options(ProduceOptions options, const Reporter& report
   return options;
 }
 
+bool limits_new_topic(const Producer& producer) {
+  return std::ranges::any_of(producer.topics(), [&](const auto& topic) {
+    return producer.has_created(topic.first) && topic.second->config().max_message_bytes();
+  });
+}
+
 Result<void> parse_files(Backend& backend, Producer& target, schema::Serdes& serdes,
                          const ProduceOptions& options, const EngineContext& engine,
                          LoadObserver& observer) {
@@ -77,6 +84,9 @@ Result<void> parse_files(Backend& backend, Producer& target, schema::Serdes& ser
       done = fail(done.error().code,
                   done.error().summary() + (names_line ? ", or before it" : "; nothing is stored"),
                   done.error().hints);
+      if (done.error().code == Errc::kTooLarge && limits_new_topic(*producer))
+        done.error().hints.emplace_back(
+            "the topic is not created yet, so use --config-topic max.message.bytes=N");
     }
   }
   serdes = load.take_serdes();
