@@ -42,6 +42,12 @@ expect_status 5
 expect_err_has "'other.xz' has xz data"
 run spool produce refused <other.xz
 expect_status 5
+for start in 'bzip2 BZh91AY&SY' 'lz4 \04"M\030' 'zip PK\03\04' 'Parquet PAR1\025\04'; do
+	printf '%b\n' "${start#* }" >other
+	run spool produce refused other
+	expect_status 5
+	expect_err_has "has ${start%% *} data"
+done
 expect_eq '' "$(spool consume refused 2>/dev/null)"
 run spool produce unpacked --pipe 'tail -n 1' <other.xz
 expect_ok
@@ -67,6 +73,10 @@ for encoding in UTF-16LE UTF-32BE; do
 	expect_ok
 done
 expect_eq 123123123 "$(spool consume wide -D '')"
+printf 'a,b\n1,2\n' | iconv -t UTF-16LE >unmarked
+run spool produce wide unmarked --input csv
+expect_status 5
+expect_err_has '--encoding UTF-16LE'
 
 echo '[{"a": 1}]' | gzip >values.gz
 spool produce values values.gz --input json --source-header

@@ -18,6 +18,9 @@ for bad in '--columns a:float' '--columns a,a' --no-header; do
 	expect_status 2
 done
 
+printf 'n, ok\n 1, true \n' | spool produce padded --input csv --columns n:int,ok:bool
+expect_eq '{"n":1,"ok":true}' "$(spool consume padded)"
+
 printf '1,"a,b"\n2,c\n' | spool produce bare --input csv --no-header --columns n:int,text
 expect_eq '{"n":1,"text":"a,b"} {"n":2,"text":"c"} ' "$(spool consume bare -D ' ')"
 
