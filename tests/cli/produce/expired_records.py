@@ -58,6 +58,14 @@ def test_a_young_record_protects_its_partition(root):
         refused(run, "produce t -J", aged(40, partition=2))
 
 
+def test_topics_that_ignore_the_age_of_a_record(root):
+    run = Shell(root)
+    for n, config in enumerate(("cleanup.policy=compact", "message.timestamp.type=LogAppendTime")):
+        run(f"topics create t{n} {WEEK} -c {config}")
+        run(f"produce t{n} -J", text=aged(30, key="k"))
+        equal((config, run.said, count(run, f"t{n}")), (config, "", 1))
+
+
 def test_the_current_time_suits_any_value(root):
     run = Shell(root)
     run(f"topics create t {WEEK}")

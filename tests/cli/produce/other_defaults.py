@@ -4,6 +4,7 @@
 import os
 import subprocess
 import time
+from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, main
@@ -36,6 +37,19 @@ def test_without_rights(root):
     for topic in ("crc", "new"):
         commands_at("-b", f"127.0.0.1:{server.port}")(f"produce {topic} -K:", KEYS)
     equal(len(local("consume crc new")), 900)
+
+
+def test_hidden_configs_forbid_deleting_files(root):
+    local = commands_at("-d", root + "/log")
+    local("topics create t")
+    local("serve acls create --allow-principal ANONYMOUS --operation write --topic * -q")
+    server = Server(root + "/log", "-c",
+                    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+    Path(root, "in").write_text("1\n")
+    done = subprocess.run([SPOOL, *"produce t in --resume state --at-least-once --settle 0s --after delete".split(),
+                           "-b", server.address], cwd=root, capture_output=True, text=True, check=False)
+    assert done.returncode == 2 and "--after move" in done.stderr, done
+    equal((Path(root, "in").exists(), local("consume t")), (True, []))
 
 
 def test_num_partitions(root):

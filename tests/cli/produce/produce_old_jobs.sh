@@ -24,3 +24,11 @@ expect_err_has "a.csv' stays"
 load --transaction --after move=loaded
 expect_eq a.csv "$(ls loaded)"
 expect_eq 'spool commits 1 2' "$(head -n 2 log/spool.commits-* | xargs)"
+
+# 0.10.0 took this file for UTF-16, although it has no byte order mark.
+cd "$T/unmarked"
+echo 2,bob | iconv -t UTF-16LE >>in/a.csv
+run spool produce -d log t 'in/*.csv' --input csv --resume state --settle 0s
+expect_status 4
+expect_err_has '--encoding UTF-16LE'
+load --encoding UTF-16LE
