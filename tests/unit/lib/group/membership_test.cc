@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "group/members_cache.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {
@@ -312,6 +313,20 @@ TEST_F(MembershipTest, TheLivingAreKnownByNameAndTheDeadAreNot) {
   for (int i = 0; i < 20; ++i)
     (void)member("u", 1, "h" + std::to_string(i));
   EXPECT_EQ(std::filesystem::file_size(root + "/spool.groups"), size);
+}
+
+TEST_F(MembershipTest, ACacheSeesAMemberThatTakesThePlaceOfAnother) {
+  (void)member("t", 1, "earlier");
+  const std::string path = root + "/spool.groups";
+  std::filesystem::last_write_time(
+      path, std::filesystem::file_time_type::clock::now() - std::chrono::years(30));
+  const auto p = new_process();
+  MembersCache cache(p->store->env());
+  EXPECT_TRUE(must(cache.of("g", {})).empty());
+  auto joined = member();
+  EXPECT_EQ(must(cache.of("g", {})).size(), 1U);
+  joined.reset();
+  EXPECT_TRUE(must(cache.of("g", {})).empty());
 }
 
 TEST_F(MembershipTest, WhoseLocksNobodyCanSeeIsNoMemberAnyMore) {
