@@ -46,7 +46,7 @@ def test_an_unreadable_retention_counts_as_seven_days(root):
 def test_results_of_a_batch_inherit_nothing(root):
     run, now = Shell(root), int(time.time() * 1000)
     run(f"produce in -k k -H h=v --timestamp @{now - DAY_MS}", text="one\n")
-    for n, program in enumerate(["--batch 2 --exec cat", "--pipe cat"]):
+    for n, program in enumerate(["--batch 1 --exec cat", "--batch 2 --exec cat", "--pipe cat"]):
         run(f"consume in -g g{n} --to out{n} {program}")
         equal(run(f"consume out{n} -F '%K %H %v' --where '$timestamp >= {now}'"), ["-1 0 one"])
 
