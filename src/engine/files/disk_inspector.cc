@@ -88,8 +88,10 @@ Result<FileInspector::Comparison> DiskInspector::compare(const FoundFile& file,
                     TextChecksum::of(*tail)};
 }
 
-Result<std::set<std::string>> DiskInspector::encodings_to_try(const FoundFile& file) {
-  std::set<std::string> names = earlier_encodings;
+Result<std::set<std::string>> DiskInspector::encodings_to_try(const FoundFile& file,
+                                                              const TrackedFile& known) {
+  std::set<std::string> names;
+  if (known.stored.bytes > 0) names = earlier_encodings;
   if (decoding_.text.marks != TextDecoder::Marks::kConverted || !decoding_.text.encoding.empty())
     return names;
   // Resume files do not say so if a release up to 0.10.0 recognized UTF-16 by its zero bytes.
@@ -101,8 +103,8 @@ Result<std::set<std::string>> DiskInspector::encodings_to_try(const FoundFile& f
 
 Result<std::optional<FileInspector::EarlierEncoding>> DiskInspector::earlier_encoding(
     const FoundFile& file, const TrackedFile& known) {
-  if (known.stored.bytes == 0) return std::nullopt;
-  TRY_ASSIGN(const auto names, encodings_to_try(file));
+  if (!known.begun()) return std::nullopt;
+  TRY_ASSIGN(const auto names, encodings_to_try(file, known));
   for (const std::string& name : names) {
     TRY_ASSIGN(const auto opened, open(file));
     TRY_ASSIGN(FileText text, text_of(*opened, file, name));

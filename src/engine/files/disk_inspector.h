@@ -46,9 +46,10 @@ class DiskInspector final : public FileInspector {
   /// whose length and checksum are `text`.
   Result<Comparison> compare(const FoundFile& file, TextChecksum text) override;
   /// Returns the other encodings in which the job may have begun the file. These are
-  /// `earlier_encodings`, and without --encoding also UTF-16 if just one of the first two bytes is
-  /// zero.
-  [[nodiscard]] Result<std::set<std::string>> encodings_to_try(const FoundFile& file);
+  /// `earlier_encodings` once text is stored, and without --encoding also UTF-16 if just one of the
+  /// first two bytes is zero.
+  [[nodiscard]] Result<std::set<std::string>> encodings_to_try(const FoundFile& file,
+                                                               const TrackedFile& known);
   /// Tries each of encodings_to_try(), and returns the first in which the file begins with the
   /// text that was stored from `known`. Returns nullopt if there is none.
   Result<std::optional<EarlierEncoding>> earlier_encoding(const FoundFile& file,

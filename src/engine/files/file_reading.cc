@@ -47,6 +47,7 @@ bool splits_record(const FramingOptions& framing, std::string_view stored, std::
 Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   sync_source(file);  // The next checkpoint describes this version.
   if (file.stored.bytes > 0 || file.progress == Progress::kHeldBack) return false;
+  TRY(match_stored_encoding(file));
   TRY_ASSIGN(const auto open, open_file(file));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(file), file.version.size));
   TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
@@ -366,15 +367,18 @@ Result<TextParser::Purpose> FileLoader::purpose_of(const TrackedFile& f, const O
 Result<void> FileLoader::match_stored_encoding(TrackedFile& f) {
   DiskInspector& inspector = tracker_.inspector();
   f.earlier_encoding.reset();
-  f.fits_encoding = f.fits_encoding || f.stored.bytes == 0;
+  f.fits_encoding = f.fits_encoding || !f.begun();
   if (f.fits_encoding || f.gone()) return {};
   const FoundFile found{.path = f.path, .version = f.version, .active_path = f.active_path};
-  TRY_ASSIGN(const auto others, inspector.encodings_to_try(found));
-  if (others.empty()) return {};
-  TRY_ASSIGN(const auto now, inspector.compare(found, f.stored));
+  TRY_ASSIGN(const auto others, inspector.encodings_to_try(found, f));
+  f.fits_encoding = others.empty();
+  if (f.fits_encoding) return {};
+  // A run that was killed before its first checkpoint has saved only the head.
+  const TextChecksum known = f.stored.bytes > 0 ? f.stored : f.head;
+  TRY_ASSIGN(const auto now, inspector.compare(found, known));
   f.fits_encoding = now.begins_with_it();
   if (f.fits_encoding) {
-    f.head = std::min(f.head, f.stored);  // The text after that may read differently now.
+    f.head = std::min(f.head, known);  // The text after that may read differently now.
     return {};
   }
   TRY_ASSIGN(const auto earlier, inspector.earlier_encoding(found, f));

@@ -31,6 +31,45 @@ run spool produce odd odd.gz --resume odd.state
 expect_status 5
 expect_err_has 'line 2' 'not valid in UTF-16LE'
 
+# killed TOPIC CMD...: kills the load as soon as it has stored a record, before its first checkpoint.
+killed() {
+	segment=$D/$1-0/00000000000000000000.log
+	shift
+	start "$@" --rate 100
+	eventually 30 test -s "$segment"
+	kill -KILL "$pid"
+	finish "$pid" 30
+}
+{ echo id && seq -f k%.0f 5000; } >table.csv
+
+# Releases up to 0.10.0 guessed UTF-16 without a mark. Such a job stops until it gets --encoding.
+iconv -t UTF-16LE table.csv >bare.csv
+set -- spool produce bare bare.csv --input csv --resume bare.state
+killed bare "$@" --encoding UTF-16LE
+python3 - <<'END'
+import ctypes, pathlib, re
+xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+xxh3.restype = ctypes.c_uint64
+state = pathlib.Path("bare.state")
+text = state.read_bytes().partition(b"xxh3 ")[0]
+text = re.sub(rb"(note options (\w{8})) .*", rb"\1 00000000 --input=\2 encoding= 00000000", text, count=1)
+state.write_bytes(text + b"xxh3 %016x\n" % xxh3(text, ctypes.c_size_t(len(text))))
+END
+run "$@"
+expect_status 4
+expect_err_has 'was begun with --encoding UTF-16LE'
+"$@" --encoding UTF-16LE
+expect_eq 5000 "$(records bare)"
+
+# Any other interrupted job keeps its options.
+{ printf '\377\376' && iconv -t UTF-16LE table.csv; } >marked.csv
+set -- spool produce marked marked.csv --input csv --resume marked.state
+killed marked "$@"
+run "$@" --encoding UTF-16LE
+expect_status 4
+"$@"
+expect_eq 5000 "$(records marked)"
+
 # keyed WANTED OPTION...
 keyed() {
 	wanted=$1
