@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A deleted topic's objects stay for a week, in which a backup or the store restores the topic."""
 
+import json
 import re
 import shlex
 import shutil
@@ -43,6 +44,16 @@ def test_objects_go_after_a_week(root):
     assert failed.returncode == 6 and "no longer has any" in failed.stderr, failed
     subprocess.run([SPOOL, *shlex.split(re.search("run: spool (.*)", failed.stderr)[1])], check=True)
     assert log.run("consume", "t") == lines(300, 310)
+
+
+def test_objects_are_erased_as_the_manual_says(root):
+    log = backed_up(root)
+    topic_id = json.loads(log.run("topics", "describe", "t", "-J"))[0]["topic_id"]
+    log.run("topics", "delete", "t", "-y")
+    subprocess.run(f"rm -r {root}/store/*/t/{topic_id}", shell=True, check=True)
+    assert all(key.startswith("spool.deleted/") for key in objects(root))
+    upload_after(root, 7)
+    assert not objects(root)
 
 
 def test_restore_cancels_the_deletion(root):

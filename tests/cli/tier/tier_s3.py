@@ -19,6 +19,7 @@ def test_a_name_whose_first_address_refuses(root, s3, proxy):
     restored = Directory(root / "restored", named)
     restored.run("topics", "restore", bucket.url)
     assert restored.run("consume", "t") == lines(0, 200)
+    assert restored.path.stat().st_mode & 0o777 == 0o700, "a bucket's records are not known to be public"
 
 
 def test_paged_listings(root, s3, proxy):
