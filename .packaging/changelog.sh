@@ -24,13 +24,24 @@ section() {
 		END { gsub(/^\n+|\n+$/, "", text); print text }' "$file"
 }
 
-# debian_entry VERSION DATE: plain text within 80 columns.
+# debian_entry VERSION DATE: plain text within 80 columns. A table's row becomes an item, in which
+# each cell after the first follows the title of its column.
 debian_entry() {
 	stamp=$(date -u -R -d "$2")
 	printf 'spool (%s) unstable; urgency=medium\n\n' "$1"
 	section "$1" | sed -E 's/`//g; s/\[([^][]*)\]\([^)]*\)/\1/g' | awk '
-		!NF { next }
+		!NF { rows = 0; next }
 		/^### / { printf "%s  [ %s ]\n", (NR > 1 ? "\n" : ""), substr($0, 5); next }
+		/^\|/ {
+			gsub(/\\\|/, "\t")
+			cells = split($0, cell, / *\| */) - 1
+			if (!rows++) for (i = 3; i <= cells; ++i) title[i] = cell[i]
+			if (rows <= 2) next
+			row = "- " cell[2] "."
+			for (i = 3; i <= cells; ++i) row = row " " title[i] ": " cell[i] "."
+			gsub(/\t/, "|", row)
+			$0 = row
+		}
 		{
 			sub(/^ *- /, "")
 			line = "  * " $1
