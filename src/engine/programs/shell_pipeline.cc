@@ -287,14 +287,15 @@ ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens, std::st
   using Token = ShellLexer::Token;
   ShellPipeline::Stage out{std::string(tokens.front().text.begin(), tokens.back().text.end())};
   out.at = static_cast<std::size_t>(tokens.front().text.data() - command.data());
-  for (const Token& token : tokens)
-    (token.kind == Token::Kind::kRedirection ? out.redirections : out.words).append(token.text) +=
-        ' ';
+  bool has_program = false;
   for (const Token& token : tokens) {
-    if (token.kind == Token::Kind::kRedirection || precedes_program(token.text)) continue;
+    const bool redirects = token.kind == Token::Kind::kRedirection;
+    if (has_program || token.text != "exec")
+      (redirects ? out.redirections : out.words).append(token.text) += ' ';
+    if (has_program || redirects || precedes_program(token.text)) continue;
+    has_program = true;
     out.searches = is_one_of(program_named(token.text), {"grep", "egrep", "fgrep", "zgrep", "rg"});
     out.compares = is_one_of(program_named(token.text), {"diff", "cmp", "sdiff", "zdiff", "zcmp"});
-    break;
   }
   return out;
 }
@@ -326,11 +327,10 @@ bool pardons_status_1(const ShellPipeline& list, const ShellPipeline::Stage& sta
          (!stage.ends_pipeline() || (is_final && option == ShellPipeline::Option::kPipe));
 }
 
-/// Returns the stage with status 0 in place of 1. Its redirections stay outside, because bash also
-/// has status 1 if it cannot open a file.
+/// Returns the stage with status 0 in place of its program's 1. bash also has status 1 if it cannot
+/// open a file, or expand a word such as ${UNSET:?}. Both end the subshell before that test.
 std::string pardoned(const ShellPipeline::Stage& stage) {
-  return fmt::format("{{ ( {}) || (exit $(($? == 1 ? 0 : $?))); }} {}", stage.words,
-                     stage.redirections);
+  return fmt::format("( {}|| exit $(($? == 1 ? 0 : $?)) ) {}", stage.words, stage.redirections);
 }
 
 /// Returns a stage that runs `body`, and appends "INDEX STATUS" to the report if that fails. A trap

@@ -31,7 +31,7 @@ struct ShellPipeline {
     std::size_t at = 0;     ///< The position of `text` in the command.
     bool searches = false;  ///< It is a grep or rg, whose status 1 means that nothing was found.
     bool compares = false;  ///< It is a diff or cmp, whose status 1 means that something differs.
-    // These are the two parts of `text`, if that is a simple command.
+    // These are the two parts of `text`, if that is a simple command. `words` omits an `exec`.
     std::string words = {};
     std::string redirections = {};
     std::size_t number = 1;  ///< It counts from 1 in each pipeline.

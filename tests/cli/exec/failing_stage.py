@@ -41,6 +41,8 @@ def earlier_stage_fails():
             ("false | cat", "stage 1 of 2 (false) exited with status 1"),
             ("cat | exit 7 | cat", "stage 2 of 3 (exit 7) exited with status 7"),
             ("grep x missing | cat", "status 2"), ("grep x >missing/f | cat", "stage 1 of 2"),
+            ('cat | grep "${UNSET:?}" | sort', "stage 2 of 3"), ('set -u; grep "$UNSET" | cat', "stage 1 of 2"),
+            ("LC_ALL=C exec grep x | cat", None),
             ("set -eu; cd . && (exit 7) | cat", "status 7"), ("false; exit $? | cat", "status 1"),
             ("cat | cat &&\n exit 7 | gzip >t && mv t published", "stage 1 of 2 (exit 7)"),
             ("false || exit 7 | cat && ! false", "status 7"),
@@ -63,7 +65,7 @@ def last_stage_finds_nothing():
     for command in "cat | grep x", "cd . && grep x", "set -e; diff - /dev/null >t":
         equal(run(f"spool consume in --pipe {quote(command)}").err, "")
         stops(f"spool consume in --exec {quote(command)}", status=1).hint("is no failure")
-    for command in "grep x >missing/f", "cat | grep -q x && touch never":
+    for command in "grep x >missing/f", 'grep "${UNSET:?}"', "cat | grep -q x && touch never":
         stops(f"spool consume in --pipe {quote(command)}", status=1)
 
 
