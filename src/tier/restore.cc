@@ -83,8 +83,12 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
   sort_for(out.owner);
   std::set<std::string> others;
   std::map<PartitionId, RemoteLogPtr> logs;
+  bool is_latest = true;
   for (const Candidate& c : all) {
-    if (c.owner != out.owner && !c.deleted) others.insert(c.owner);
+    const bool is_later = c.owner != out.owner && c.has_uploaded() &&
+                          c.manifest.written > all.front().manifest.written;
+    is_latest = is_latest && !is_later;
+    if (c.owner != out.owner && (!c.deleted || is_later)) others.insert(c.owner);
     if (c.manifest.topic.id == out.entry.id && c.partition.value() < out.entry.partitions)
       logs.emplace(c.partition, c.manifest.log);
   }
@@ -92,8 +96,8 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
     out.partitions.push_back({id, log});
   if (options.owner.empty() && !others.empty())
     options.reporter.warning(
-        fmt::format("several directories have offloaded topic '{}': using {}, which uploaded last",
-                    out.entry.name, out.owner),
+        fmt::format("several directories have offloaded topic '{}': using {}, which {}",
+                    out.entry.name, out.owner, is_latest ? "uploaded last" : "has not deleted it"),
         {fmt::format("--owner can select {}, and --dry-run shows its offsets",
                      fmt::join(others, ", "))});
   return out;

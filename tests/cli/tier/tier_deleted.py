@@ -127,5 +127,17 @@ def test_restore_from_the_store(root):
     assert new.run("consume", "t") == lines(0, 300)
 
 
+def test_a_later_history_that_was_deleted_is_named(root):
+    backed_up(root)
+    copy, url = Directory(root / "copy"), f"file://{root}/store"
+    copy.run("topics", "restore", root / "nightly")
+    copy.add_segments(310, 1).run("topics", "delete", "t", "-y")
+    said = Directory(root / "new").call("topics", "restore", url, "t").stderr
+    assert "which has not deleted it" in said, said
+    later = Directory(root / "later")
+    later.run("topics", "restore", url, "t", "--owner", re.search(r"--owner can select (\S+),", said)[1])
+    assert later.run("consume", "t") == lines(0, 410)
+
+
 if __name__ == "__main__":
     run_tests(globals())
