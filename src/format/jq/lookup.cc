@@ -54,7 +54,13 @@ bool eval_lookup(const Call& c) {
   return c.values(0, [&](const Value& given) {
     std::string spelling;
     const auto key = key_text(c.run, given, spelling);
-    const auto row = key ? c.node.table->find(*key) : std::nullopt;
+    auto row = key ? c.node.table->find(*key) : std::nullopt;
+    if (!row && given.is(Kind::kNumber)) {
+      // --key-from keeps a spelling such as 7.0.
+      std::string as_written;
+      append_json(c.run, given, Spelling::kNumbers, as_written);
+      row = c.node.table->find(as_written);
+    }
     note_presence(c.run, *c.node.watched, row.has_value());
     return c.give(row ? parsed_row(c, *row) : missing_row(c, key));
   });

@@ -44,6 +44,13 @@ def test_a_missing_row_stops_unless_the_program_allows_it(root):
         assert "g (+users) -> out" in "".join(run("groups status"))
 
 
+def test_a_number_finds_its_row_in_either_spelling(root):
+    run = Shell(root)
+    run("produce t --key-from .id", text='{"id":7.0,"n":1}\n{"id":1.50,"n":2}\n{"id":8,"n":3}\n')
+    run("produce in", text="7.0\n1.50\n8.0\n")
+    equal(run("consume in --lookup t t --jq '$t[.].n'"), ["1", "2", "3"])
+
+
 def test_unusable_tables_are_refused(root):
     for run in shells(root):
         run("produce orders", text='{"u":1}\n')
@@ -162,6 +169,14 @@ def test_a_pattern_bounds_the_topics(root):
             run(f"consume o-in -g h {wrong}", 2)
 
 
+def test_a_new_topic_may_not_collide_or_name_null(root):
+    for run in shells(root):
+        run("produce in", text="".join(f'{{"to":"{name}"}}\n' for name in ("a.b", "a_b", "null-eu", "eu.null", "annulled")))
+        run(f"consume in -g g {ROUTE} --dead-letter dead")
+        equal({topic: len(run(f"consume {topic}")) for topic in run("topics list")},
+              {"dead": 3, "in": 5, "o-a.b": 1, "o-annulled": 1})
+
+
 def test_the_checks_of_other_commands_know_patterns(root):
     run = Shell(root)
     run("produce in", text='{"to":"eu"}\n')
@@ -177,6 +192,12 @@ def test_the_checks_of_other_commands_know_patterns(root):
     run("topics delete in o-eu -y")
     run("topics restore bak in o-eu")
     assert "group 'route' continues in 'in' where the backup has it" in run.said, run.said
+    for after in "topics backup both", "topics delete o-eu -y":
+        run("produce in", text='{"to":"eu"}\n{"to":"us"}\n')
+        run(f"consume in -g route {ROUTE}")
+        run(after)
+    run("topics restore both")
+    assert "repeats those in its other targets, such as 'o-us'" in run.said, run.said
 
 
 if __name__ == "__main__":
