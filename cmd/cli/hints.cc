@@ -71,6 +71,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"groups", "--all-topics", "'spool reset-offsets -g GROUP'"},
     {"groups", "--execute", "'spool reset-offsets -g GROUP'"},
     {"groups", "seek", "'spool reset-offsets -g GROUP'"},
+    {"produce", "--delete", "--after delete, with --resume FILE"},
     {"produce", "-P", "'spool produce' without it"},
     {"produce", "--partition=-1", "'spool produce' without it, which chooses the partitions"},
     {"produce", "--line-reader", "-F FMT, or -J for JSON"},

@@ -134,6 +134,9 @@ load '46053\n' --timestamp-from .
 expect_err_has 'reads 46053 as an epoch time'
 load '20260131120000\n' --timestamp-from .
 refused 'is not a time'
+run spool produce t --timestamp .at --value x
+expect_status 2
+expect_err_has 'use --timestamp-from .at'
 
 echo '{"type":"record","name":"R","fields":[{"name":"k","type":"string"},{"name":"at","type":"string"}]}' >r.avsc
 committed() {
