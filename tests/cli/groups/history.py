@@ -104,9 +104,8 @@ def test_a_backlog_in_partitions_without_offsets(root):
     run("produce u --value a")
     run("topics create empty")
     Application(run).commit(1)
-    run("consume empty -g g")
-    equal(run.said, "")
-    for topic in "ut":
+    # A run commits its start even in an empty topic.
+    for topic in "empty", "u", "t":
         run(f"consume {topic} -g g")
         run(hinted(run, "reset-offsets") + " -y")
         equal(run("groups export g"), ["t,0,1"])

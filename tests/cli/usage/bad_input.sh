@@ -156,7 +156,7 @@ expect_err_has "unknown verb '%Q'"
 [ ! -e not-made ] || fail 'a directory was made'
 
 # A partition that a topic lacks: what helps is said.
-printf '{"value":"a"}\n{"value":"b","partition":1}\n' >in
+printf '{"value":"a","partition":0}\n{"value":"b","partition":1}\n' >in
 spool topics create one
 run spool produce one -J in
 expect_status 5

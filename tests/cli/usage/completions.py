@@ -368,8 +368,7 @@ def the_question(place):
     check("with notes", "events\n", ask("prefix", "consume", "ev"))
     check("all", "".join(t + "\n" for t in TOPICS), ask("all", "consume", "ev"))
     check("a prefix", ":prefix --dir=\n:dirs\n", ask("prefix", "--dir=x"))
-    check("a note", "--raw\tdo not escape control characters on a terminal\n",
-          ask("prefix", "consume", "--raw"))
+    check("a note", "--rawfile\tset $NAME to the text of FILE\n", ask("prefix", "consume", "--rawf"))
     for args in ((), ("prefix",), ("nonsense", "consume", "")):
         check(f"{args}", "", ask(*args))
     homeless = {k: v for k, v in place.env.items() if k not in ("HOME", "SPOOL_DIR")}

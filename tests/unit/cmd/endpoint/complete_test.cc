@@ -117,8 +117,8 @@ TEST(Complete, OptionsThatGoWithTheAction) {
 }
 
 TEST(Complete, OptionsThatWereGivenAreNotOfferedAgainUnlessTheyRepeat) {
-  EXPECT_EQ(offers({"consume", "--ra"}), "--raw --rate");
-  EXPECT_EQ(offers({"consume", "--raw", "--ra"}), "--rate");
+  EXPECT_EQ(offers({"consume", "--ra"}), "--rawfile --raw --rate");
+  EXPECT_EQ(offers({"consume", "--raw", "--ra"}), "--rawfile --rate");
   EXPECT_EQ(offers({"-qf", "consume", "--fo"}), "--format");
   EXPECT_EQ(offers({"consume", "--header", "a=b", "--hea"}), "--header");
   EXPECT_EQ(offers({"consume", "--", "--ra"}), "") << "a word";
