@@ -204,7 +204,7 @@ class Everyday(search.Search):
     def all_columns(self, name):
         self.shell_seconds("spool -d table produce t all.json")
         read = "spool -d table consume t"
-        return self.beside(f"{name}-cpu", shell(f"{read} --csv '*' >got"), shell(f"{read} -J >got"), 4,
+        return self.beside(f"{name}-cpu", shell(f"{read} --csv '*' >got"), shell(f"{read} -J >got"), 2.5,
                            r"sed 's/\.0,/,/' all.csv | cmp - got")
 
     def column_scan(self, name):

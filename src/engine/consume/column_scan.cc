@@ -10,6 +10,9 @@ Result<void> scan_partition_columns(PartitionReader& reader, const SinkContext& 
                                     RecordDecoder& decoder, const LastPerKey& last_per_key) {
   const LiteralSet& required = context.filter.required();
   const bool searches = !required.empty() && !context.options.schemas.any();
+  // Unless records are counted or changed, one without a new field needs no verdict.
+  const bool skips_known = !context.options.count && !context.options.schemas.any() &&
+                           context.filter.results() == nullptr;
   BatchSearch search(required);
   for (std::int64_t left = context.options.count.value_or(INT64_MAX); left > 0;) {
     if (reader.between_batches()) {
@@ -20,6 +23,8 @@ Result<void> scan_partition_columns(PartitionReader& reader, const SinkContext& 
     const RecordIterator* const rest = searches ? reader.rest_of_batch() : nullptr;
     if (rest != nullptr && !search.may_match(reader.record(), *rest)) continue;
     if (context.options.last_per_key && !last_per_key.has_chosen(reader)) continue;
+    if (skips_known && context.printer.has_columns_for(reader.record().value.value_or("")))
+      continue;
     TRY_ASSIGN(const auto verdict, decoder.decide(reader));
     if (verdict != RecordDecoder::Verdict::kWanted) continue;
     TRY(context.printer.admit_fields(decoder.decoded(), context.filter.results()));

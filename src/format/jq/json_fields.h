@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "format/jq/json_query.h"
 
@@ -37,6 +38,18 @@ class JsonFields {
   const jq::Value* object_;
   jq::Run* run_ = nullptr;  ///< null until the first append()
   std::size_t next_ = 0;    ///< the position of the field that is probably wanted next
+};
+
+/// Tells, without parsing it, that a value has no field beyond the known ones.
+class FieldSet {
+ public:
+  void add(std::string_view name);
+  /// Returns true only if `json` is invalid, or if all its fields are known. It recognizes compact
+  /// objects whose fields are in the order of add().
+  [[nodiscard]] bool covers(std::string_view json) const;
+
+ private:
+  std::vector<std::string> starts_;  ///< The text of each field up to its value.
 };
 
 }  // namespace spool
