@@ -60,6 +60,8 @@ class Overhead(pipelines.Pipelines):
                                partial(self.cpu_ms, sqlite, self.file_of(sql), self.expected))
             # Both take about 4 ms, a third of it to start a process. The ratio varies from 0.9 to 1.4.
             yield self.row(name + case, "ms", *times, "ratio", 1.5)
+            if case == "-produce":
+                yield self.row(f"{name}{case}-target", "ms", *times, "ratio", 1.15)
             self.same(self.out, self.expected)
             yield self.memory(name + case, ours, line)
         self.check("short", self.file_of((ROW + "\n") * (1002 + count)))

@@ -75,7 +75,8 @@ class Transforms(search.Search):
             return
         for kind in "where-segments", "where-partitions", "where-avro":
             yield self.beside_baseline(f"{name}-{kind}", self.where_command(kind)[1:], self.runs)
-        load = ["-q", "-d", self.path("scratch"), "produce", "t", self.path("events"), "--where", ".amount > 900"]
+        load = ["-q", "-d", self.path("scratch"), "produce", "t", self.path("events"), "--where", ".amount > 900",
+                "--on-bad", "skip"]  # That leaves out the first pass, which everyday.py measures.
         yield self.beside_baseline(f"{name}-where-produce", load, self.runs)
         self.orders()
         yield self.beside_baseline(f"{name}-where-orders", ["consume", "orders", "--where", ".eur > 998"], self.runs)
