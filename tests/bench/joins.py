@@ -53,7 +53,8 @@ class Joins(search.Search):
                 ("slurpfile", ["--slurpfile", "c", customers, "--jq",
                                ".customer = INDEX($c[]; .id)[.customer_id | tostring]"], None)):
             ours = partial(self.cpu_ms, [self.spool, "consume", "orders", *options], self.path("out"))
-            yield self.row(f"{name}-{kind}", "ms", *self.turns(self.runs, ours, partial(self.cpu_ms, duckdb)), "ratio", limit)
+            times = self.turns(self.runs, ours, partial(self.cpu_ms, duckdb))
+            yield self.row(f"{name}-{kind}", "ms", *times, "ratio", limit)
             # A join in DuckDB keeps no order.
             self.seconds(["sort", "-o", self.path("out"), self.path("out")])
             self.seconds(["sort", "-o", self.path("want"), self.path("want")])

@@ -40,7 +40,8 @@ class Many(search.Search):
         def count(words, pattern, topics):
             seen.clear()
             group = os.path.basename(self.fresh("group"))
-            self.expect_lines([self.spool, "-b", proxy.address, *words.format(group).split(), "--include", pattern], topics)
+            argv = [self.spool, "-b", proxy.address, *words.format(group).split(), "--include", pattern]
+            self.expect_lines(argv, topics)
             return len(seen)
 
         with subprocess.Popen([self.spool, "serve", "-q", "-d", log, "--listen", "127.0.0.1:0", "--print-address",
@@ -74,7 +75,8 @@ class Many(search.Search):
         few = 30 if self.quick else 300
         rounds = [(steps(10 * few), steps(few)) for _ in range(3)]
         for step in rounds[0][0]:
-            yield self.row(f"{name}-{step}", "ms", *(min(pair[side][step] for pair in rounds) for side in (0, 1)), "ratio", 12)
+            best = (min(pair[side][step] for pair in rounds) for side in (0, 1))
+            yield self.row(f"{name}-{step}", "ms", *best, "ratio", 12)
 
     def argjson(self, name):
         """A look-up for each record in 5,000 elements, against 50. The other elements match no record."""
@@ -91,16 +93,19 @@ class Many(search.Search):
         """Arrays of 50,000 numbers, against 5,000."""
         commands = [[*self.topic_of([json.dumps([list(range(size)), list(range(1, size))]) + "\n"] * 10)[0],
                      "--jq", ".[0] - .[1] | .[]"] for size in (50_000, 5000)]
-        yield self.row(name, "ms", *self.turns(self.runs, *(partial(self.cpu_ms, argv) for argv in commands)), "ratio", 15)
+        times = self.turns(self.runs, *(partial(self.cpu_ms, argv) for argv in commands))
+        yield self.row(name, "ms", *times, "ratio", 15)
         self.expect_lines(commands[0], 10)
 
     def words(self, name):
         """1,000 plain words in any case."""
         rng = random.Random(1)
         ids = [rng.randbytes(8).hex() for _ in range(self.lines_count // 10)]
-        consume, path = self.topic_of(f"2026-01-31T12:00:00Z GET /orders/{n} 200 request={id_}\n" for n, id_ in enumerate(ids))
+        consume, path = self.topic_of(f"2026-01-31T12:00:00Z GET /orders/{n} 200 request={id_}\n"
+                                      for n, id_ in enumerate(ids))
         Path(self.path("words")).write_text("".join(f"{id_.upper()}\n" for id_ in rng.sample(ids, 1000)))
-        times = self.turns(self.runs, partial(self.cpu_ms, [*consume, "-i", "--grep-file", self.path("words")], self.path("out")),
+        times = self.turns(self.runs,
+                           partial(self.cpu_ms, [*consume, "-i", "--grep-file", self.path("words")], self.path("out")),
                            partial(self.cpu_ms, ["grep", "-iFf", self.path("words"), path], self.path("want")))
         yield self.row(name, "ms", *times, "ratio", 1)
         self.same(self.path("out"), self.path("want"))

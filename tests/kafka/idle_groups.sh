@@ -7,6 +7,7 @@ need_broker
 KAFKA_EXTRA='offsets.retention.minutes=1
 offsets.retention.check.interval.ms=1000'
 export KAFKA_EXTRA
+# shellcheck disable=SC2119  # a new cluster
 kafka_start
 export SPOOL_BOOTSTRAP_SERVER="$broker"
 unset SPOOL_DIR

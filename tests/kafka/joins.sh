@@ -4,6 +4,7 @@
 . "$(dirname "$0")/common.sh"
 
 need_broker
+# shellcheck disable=SC2119  # a new cluster
 kafka_start
 export SPOOL_BOOTSTRAP_SERVER="$broker"
 unset SPOOL_DIR

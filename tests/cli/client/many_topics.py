@@ -19,7 +19,8 @@ def test_requests_do_not_grow_with_the_topics(root):
     now = int(time.time() * 1000)
     spool(root, "topics", "create", *(f"t{n}" for n in range(100)), "-p", "2")
     spool(root, "produce", "-J", input="".join(
-        json.dumps({"topic": f"t{n}", "partition": i % 2, "timestamp": now - 1000 * n - age, "value": f"{n}.{i}"}) + "\n"
+        json.dumps({"topic": f"t{n}", "partition": i % 2, "timestamp": now - 1000 * n - age,
+                    "value": f"{n}.{i}"}) + "\n"
         for n in range(100) for i, age in enumerate((90, 80, 70, 60, 2, 1, 50, 40))).encode())
     proxy, _ = serve(root)
     seen = []
@@ -31,14 +32,16 @@ def test_requests_do_not_grow_with_the_topics(root):
         equal((status, err), (0, b""))
         return out.splitlines()
 
-    for words in "consume", "consume -g {}", "consume -n 3", "consume -n 100", "consume --last 3 --grep [0-6]$", "replay --speed max":
+    for words in ("consume", "consume -g {}", "consume -n 3", "consume -n 100", "consume --last 3 --grep [0-6]$",
+                  "replay --speed max"):
         one = lines(*words.format("one").split(), "--include", "t7")
         most = 2 * len(seen)
         equal(sorted(lines(*words.format("all").split(), "--include", "t.*")),
               sorted(b"%d%s" % (n, line[1:]) for n in range(100) for line in one))
         assert one and len(seen) <= most, (words, seen)
     for words in "topics list -l", "groups describe all -l":
-        equal({json.loads(line)["topic"] for line in lines(*words.split(), "--format", "jsonl")}, {f"t{n}" for n in range(100)})
+        equal({json.loads(line)["topic"] for line in lines(*words.split(), "--format", "jsonl")},
+              {f"t{n}" for n in range(100)})
         assert len(seen) < 50, (words, seen)
 
 

@@ -52,7 +52,8 @@ def copies():
             set -e; spool topics tier file://$PWD/to/store; spool topics create t -c remote.storage.enable=true
             echo secret | spool produce t; spool topics offload --roll; spool topics backup to/nightly
             spool replay t --verbatim --to-dir to/verbatim; spool replay t --speed max --to-dir to/deep/plain
-            spool topics restore file://$PWD/to/store -d to/recovered; spool topics restore to/nightly -d to/restored""")
+            spool topics restore file://$PWD/to/store -d to/recovered
+            spool topics restore to/nightly -d to/restored""")
         assert modes("to/store", "to/verbatim", "to/deep/plain", "to/recovered") == {expected}, oct(source)
         assert modes("to/restored") == {expected & 0o777}, oct(source)
     with broker() as address:

@@ -44,7 +44,8 @@ def play(run, rng, rounds, between=lambda _: None):
     table, wanted = {}, []
     for turn in range(rounds):
         between(turn)
-        changes = [(f"k{rng.randrange(12)}", rng.choice((None, rng.randrange(1000)))) for _ in range(rng.randrange(1, 9))]
+        changes = [(f"k{rng.randrange(12)}", rng.choice((None, rng.randrange(1000))))
+                   for _ in range(rng.randrange(1, 9))]
         text = "".join(f"{key}:{'NULL' if value is None else value}\n" for key, value in changes)
         way = rng.choice(("plain", "committed", "aborted" if run.server else "plain"))
         if way == "aborted":
@@ -54,7 +55,8 @@ def play(run, rng, rounds, between=lambda _: None):
             table.update(changes)
         # Over a thousand records make a stage use its threads.
         keys = [f"k{rng.randrange(12)}" for _ in range(rng.choice((1, 5, 1500)))]
-        run("produce in --key-from .n", text="".join(f'{{"n":{len(wanted) + i},"k":"{key}"}}\n' for i, key in enumerate(keys)))
+        run("produce in --key-from .n",
+            text="".join(f'{{"n":{len(wanted) + i},"k":"{key}"}}\n' for i, key in enumerate(keys)))
         wanted += [[n, table.get(key)] for n, key in enumerate(keys, len(wanted))]
         assert results(run, "out", len(wanted)) == wanted, (SEED, turn, way)
     return table
@@ -119,7 +121,8 @@ def test_a_cluster_that_loses_a_node(root):
         cluster.start(node)
     run = Shell(root)
     run.where = ["-b", ",".join(server.address for server in cluster.servers.values())]
-    eventually("the topics", lambda: run("topics create t in out -r 3 --if-not-exists", None) is not None and not run.said)
+    eventually("the topics",
+               lambda: run("topics create t in out -r 3 --if-not-exists", None) is not None and not run.said)
     cluster.all_in_sync()
     run.start(f"consume in -f -g g {JOIN} --to out --linger 10ms", "stage")
     play(run, random.Random(SEED), 6, lambda turn: turn == 3 and cluster.kill(cluster.leader()))

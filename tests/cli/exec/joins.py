@@ -91,7 +91,8 @@ def test_tombstones_need_no_row(root):
                 for where in "", "--where '.x'":
                     stored = stage(f"keys{n}{m}{len(where)}", f"{options} {where}", 5)
                     assert stored == ["A:NULL"] or (stored == [] and n == 2), (options, where, stored)
-        stage("topics", "-J --to other --jq '{topic: (if $t[$key].on then \"other\" else \"topics\" end), value: .}'", 5)
+        stage("topics",
+              "-J --to other --jq '{topic: (if $t[$key].on then \"other\" else \"topics\" end), value: .}'", 5)
         equal(run("consume other -K: --null-marker NULL"), ["a:NULL"])
 
 
@@ -142,7 +143,8 @@ def test_a_table_that_may_not_be_read(root):
     run("produce in", text="1\n")
     run("serve acls create --allow-principal User:* --operation all --topic * --cluster")
     run("serve acls create --deny-principal User:* --operation read --topic t")
-    server = Server(run.folder / "log", "-c", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+    server = Server(run.folder / "log", "-c",
+                    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
     run.where = ["-b", server.address]
     run("consume in --lookup t t --jq '$t[.] // 0'", 1)
     assert run.said.startswith("spool: --lookup: ") and "Read" in run.said, run.said
@@ -165,13 +167,15 @@ def test_a_pattern_bounds_the_topics(root):
         run("topics create o-more")
         run(f"consume o-in -g g {ROUTE}")
         equal((run("consume o-last o-more"), run.said), (['{"to":"last"}', '{"to":"more"}'], ""))
-        for wrong in "-J --to '*' --jq '{topic: .to, value: .}'", "--to 'o-*' --jq .", "-J --to 'o-*' --jq '{value: .}'":
+        for wrong in ("-J --to '*' --jq '{topic: .to, value: .}'", "--to 'o-*' --jq .",
+                      "-J --to 'o-*' --jq '{value: .}'"):
             run(f"consume o-in -g h {wrong}", 2)
 
 
 def test_a_new_topic_may_not_collide_or_name_null(root):
     for run in shells(root):
-        run("produce in", text="".join(f'{{"to":"{name}"}}\n' for name in ("a.b", "a_b", "null-eu", "eu.null", "annulled")))
+        run("produce in",
+            text="".join(f'{{"to":"{name}"}}\n' for name in ("a.b", "a_b", "null-eu", "eu.null", "annulled")))
         run(f"consume in -g g {ROUTE} --dead-letter dead")
         equal({topic: len(run(f"consume {topic}")) for topic in run("topics list")},
               {"dead": 3, "in": 5, "o-a.b": 1, "o-annulled": 1})

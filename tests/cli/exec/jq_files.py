@@ -32,7 +32,8 @@ def test_files_work_in_each_command(root):
 def test_bad_files_and_names(root):
     run = Shell(root)
     run("produce t", text="1\n")
-    for name, text, says in ("cut", '1\n{"a":\n', "line 2"), ("zeros", "007", "line 1"), ("date", "2026-01-31", "line 1"):
+    for name, text, says in (("cut", '1\n{"a":\n', "line 2"), ("zeros", "007", "line 1"),
+                             ("date", "2026-01-31", "line 1")):
         run.append(name, text)
         run(f"consume t --slurpfile u {name} --jq '$u'", 2)
         assert says in run.said, run.said
@@ -53,8 +54,9 @@ def random_value(rng, depth=0):
 
 def test_indexes_agree_with_comparisons(root):
     rng, run = random.Random(SEED), Shell(root)
-    run("produce t", text="".join(json.dumps({"x": random_value(rng), "xs": [random_value(rng) for _ in range(12)]}) + "\n"
-                                  for _ in range(400)))
+    run("produce t", text="".join(
+        json.dumps({"x": random_value(rng), "xs": [random_value(rng) for _ in range(12)]}) + "\n"
+        for _ in range(400)))
     for n in range(8):
         run.append(f"list{n}", "".join(json.dumps(random_value(rng)) + "\n" for _ in range(rng.choice((0, 1, 12, 40)))))
         for indexed, plain in ((".x | IN($l[])", ".x as $x | any($l[]; . == $x)"),

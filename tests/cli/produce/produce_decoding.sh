@@ -13,7 +13,7 @@ spoils_one_line() {
 	n=0
 	for more in '' "--resume=$1.bad" --pipe=cat; do
 		n=$((n + 1))
-		spool produce "bad$n-$1" bad --encoding "$1" --on-bad skip $more 2>err
+		spool produce "bad$n-$1" bad --encoding "$1" --on-bad skip ${more:+"$more"} 2>err
 		expect_eq 'second third ' "$(spool consume "bad$n-$1" -D ' ')" "$1 $more"
 	done
 }

@@ -168,7 +168,8 @@ def test_turning_it_off(root):
     log.run("topics", "alter", "t", "-c", "remote.log.copy.disable=true")
     log.run("topics", "offload", "--roll")
     assert log.local_segments() == [300, 310] and log.run("consume", "t") == lines(0, 310)
-    log.run("topics", "alter", "t", "-c", "remote.storage.enable=false", "-c", "remote.log.delete.on.disable=true", "-y")
+    log.run("topics", "alter", "t", "-c", "remote.storage.enable=false",
+            "-c", "remote.log.delete.on.disable=true", "-y")
     assert log.run("consume", "t") == lines(300, 310) and log.manifest() == []
     log.check_objects(files_in(root / "store"))
 
