@@ -47,8 +47,9 @@ extern "C" {
 /// The library is not instrumented, so its atomics are invisible and its calls of memcpy and free
 /// would look like races. The callbacks that it makes into spool are still checked.
 /// That also hides its read-write locks, under which it hands a new mutex to another thread.
+/// glibc frees the thread-local data of the library's ended threads under a hidden lock as well.
 const char* __tsan_default_suppressions() {  // NOLINT: the sanitizer's name
-  return "called_from_lib:librdkafka.so\nrace:^mtx_init$";
+  return "called_from_lib:librdkafka.so\nrace:^mtx_init$\nrace:_dl_deallocate_tls$";
 }
 
 int thrd_create(thrd_t* thread, thrd_start_t function, void* argument) {
