@@ -8,11 +8,14 @@ from harness import SPOOL, Server
 
 
 class Shell:
-    def __init__(self, root, served=False):
-        self.folder = Path(root, str(served))
+    """With `served`, a broker with the options `broker` runs, and commands use -b unless `local` is set."""
+
+    def __init__(self, root, served=False, local=False, broker=()):
+        self.folder = Path(root, "served" if served and local else str(served))
         self.folder.mkdir()
-        self.server = Server(self.folder / "log") if served else None
-        self.where = ["-b", self.server.address] if served else ["-d", "log"]
+        self.server = Server(self.folder / "log", *broker) if served else None
+        self.remote = served and not local
+        self.where = ["-b", self.server.address] if self.remote else ["-d", "log"]
         self.said = ""
 
     def __call__(self, line, status=0, text=""):
@@ -32,3 +35,11 @@ class Shell:
             Server.running.append(subprocess.Popen([SPOOL, *self.where, *shlex.split(line)], cwd=self.folder,
                                                    stdout=file, stderr=file))
         return self.folder / name
+
+
+def each_backend(root, *broker):
+    """Yields a Shell for -d, for -d while a broker serves the directory, and for -b. Both brokers get the
+    options `broker`."""
+    yield Shell(root)
+    yield Shell(root, served=True, local=True, broker=broker)
+    yield Shell(root, served=True, broker=broker)
