@@ -12,6 +12,7 @@
 #include "base/reporter.h"
 #include "engine/consume/group_options.h"
 #include "engine/programs/process.h"
+#include "runtime/job_fault.h"
 
 namespace spool {
 
@@ -103,7 +104,7 @@ struct Failure {
 [[nodiscard]] std::int64_t shutdown_skew_ms(const CommandEnd& end);
 /// Returns whether an error is about one record, so that --dead-letter can get past it.
 [[nodiscard]] inline bool is_bad_record(const Error& error) {
-  return error.code == Errc::kInvalid || error.code == Errc::kTooLarge;
+  return (error.code == Errc::kInvalid || error.code == Errc::kTooLarge) && !is_job_fault(error);
 }
 
 /// Adds hints, such as to use --batch N, if a smaller transaction might have avoided this error of

@@ -245,6 +245,7 @@ Result<void> PipeRunner::parse_output(bool eof) {
   if (parsed || parsed.error().code == Errc::kCancelled) return parsed;
   const Error error{.code = parsed.error().code,
                     .context = parsed.error().summary() + "; " + uncommitted(),
+                    .subject = parsed.error().subject,
                     .hints = parsed.error().hints};
   if (is_bad_record(error))
     return fail(error.with_hint(dead_letter_hint(rules_, run_->first().at)));

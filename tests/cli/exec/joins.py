@@ -4,6 +4,7 @@
 
 import json
 import os
+import re
 import resource
 import struct
 import subprocess
@@ -11,9 +12,10 @@ import subprocess
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, main
 from schema_registry import Registry
-from shell import Shell
+from shell import Shell, each_backend
 
 ROUTE = """-J --to 'o-*' --jq '{topic: "o-\\(.to)", value: .}'"""
+PIPE_ROUTE = """-J --to 'p-*' --pipe 'seq -f "{\\"topic\\":\\"p-%g\\",\\"value\\":\\"x\\"}" 0 $(($(wc -l) - 1))'"""
 
 
 def shells(root):
@@ -60,17 +62,38 @@ def test_unusable_tables_are_refused(root):
         run("topics trim cut -o 1 -y")
         stage = "consume orders -g g --to out --jq '$t[.u] // 0' --lookup t"
         for table, says in (("absent", "does not exist"), ("keyless", "has a key"), ("binary", "are binary"),
-                            ("out", "also an output"), ("cut", "not compacted")):
+                            ("out", "also an output")):
             run(f"{stage} {table}", None)
             assert says in run.said and "--lookup" in run.said, run.said
         equal(run("consume out", None), [])
-        run("topics alter cut -c cleanup.policy=compact -y")
         run(f"{stage} cut")
         equal(run("consume out"), ["0"])
         run("consume orders --lookup t cut --jq '$t | length'", 2)
         for command in "produce", "replay":
             run(f"{command} orders --lookup t cut --jq .", 2)
             assert "--slurpfile" in run.said, run.said
+
+
+def test_only_a_default_retention_makes_a_cut_table_unusable(root):
+    os.environ["XDG_STATE_HOME"] = root
+    for run in each_backend(root, "-c", "log.retention.hours=24"):
+        run("produce in", text="1\n2\n")
+        for table in "aged", "sized", "kept", "expiring":
+            if run.server:  # A local command would set retention.ms=-1.
+                subprocess.run([SPOOL, "topics", "create", table, "-q", "-b", run.server.address], check=True)
+            put(run, table, "1:1", "2:2")
+            run(f"topics trim {table} -o 1 -y")
+        run("topics alter aged -c retention.ms=2d -y")
+        run("topics alter sized -c retention.bytes=1000000 -y")
+        look = "consume in --jq '$t[.] // 0' --lookup t"
+        for table, hint, config in ("kept", 0, "cleanup.policy=compact"), ("expiring", 1, "retention.ms=86400000"):
+            if run.server:
+                run(f"{look} {table}", 1)
+                advised = re.findall(r"run: spool (topics .* -y)", run.said)[hint]
+                equal(advised, f"topics alter {table} -c {config} -y")
+                run(advised)
+        for table in "aged", "sized", "kept", "expiring":
+            equal((run(f"{look} {table}"), run.said), (["0", "2"], ""))
 
 
 def test_tombstones_need_no_row(root):
@@ -159,17 +182,29 @@ def test_a_pattern_bounds_the_topics(root):
         run(f"consume o-in -g g {ROUTE} --dead-letter o-dlq")
         equal({topic: len(run(f"consume {topic} -J")) for topic in run("topics list")},
               {"o-dlq": 5, "o-eu": 2, "o-in": 8, "o-us": 1})
-        run("topics create " + " ".join(f"o-{n}" for n in range(95)))
+        run("topics create " + " ".join(f"o-{n}" for n in range(995)))
         run("produce o-in", text='{"to":"last"}\n{"to":"more"}\n')
-        for _ in range(2):
-            run(f"consume o-in -g g {ROUTE}", 5)
-            assert "100 topics match" in run.said and "warning" not in run.said, run.said
+        for option in "", "--dead-letter o-dlq", "--on-bad skip", "-f":
+            run(f"consume o-in -g g {ROUTE} {option}", 5)
+            assert "1000 topics match" in run.said and not re.search("warning|skip|letter", run.said), run.said
         run("topics create o-more")
         run(f"consume o-in -g g {ROUTE}")
         equal((run("consume o-last o-more"), run.said), (['{"to":"last"}', '{"to":"more"}'], ""))
         for wrong in ("-J --to '*' --jq '{topic: .to, value: .}'", "--to 'o-*' --jq .",
                       "-J --to 'o-*' --jq '{value: .}'"):
             run(f"consume o-in -g h {wrong}", 2)
+
+
+def test_a_run_creates_a_hundred_topics_and_the_next_goes_on(root):
+    for run in shells(root):
+        run("produce in", text="".join(f'{{"to":{n}}}\n' for n in range(102)))
+        for prefix, stage in ("o", f"{ROUTE} --dead-letter dead"), ("p", PIPE_ROUTE):
+            run(f"consume in -g {prefix} {stage}", 5)
+            assert "has created 100 topics" in run.said and not re.search("skip|letter", run.said), run.said
+            equal(sum(topic.startswith(f"{prefix}-") for topic in run("topics list")), 100)
+            equal((run(f"consume in -g {prefix} {stage}"), run.said), ([], ""))
+            equal(len(run("consume " + " ".join(f"{prefix}-{n}" for n in range(102)))), 102)
+        equal(run("consume dead"), [])
 
 
 def test_a_new_topic_may_not_collide_or_name_null(root):
