@@ -105,6 +105,19 @@ void add_zone_variable(const std::string& name) {
 
 }  // namespace
 
+std::string local_zone_name() {
+  constexpr std::string_view kSystemZone = "/etc/localtime";
+  constexpr std::string_view kFolder = "zoneinfo/";
+  std::string name(zone_setting());
+  if (std::error_code ignored; name == kSystemZone) {
+    const std::string link = std::filesystem::read_symlink(kSystemZone, ignored);
+    if (const auto at = link.find(kFolder); at != std::string::npos)
+      name = link.substr(at + kFolder.size());
+    if (!std::filesystem::exists(kSystemZone, ignored)) name.clear();
+  }
+  return name.empty() || name == "Etc/UTC" ? "UTC" : name;
+}
+
 void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter) {
   const char* const given = std::getenv("TZ");
   if (given == nullptr && saved.name) add_zone_variable(*saved.name);

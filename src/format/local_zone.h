@@ -13,6 +13,9 @@
 
 namespace spool {
 
+/// Returns a value of TZ that means the local zone, for a job to save.
+[[nodiscard]] std::string local_zone_name();
+
 /// Before a job with the resume file `job` reads times. Without TZ, the process takes the saved
 /// zone. Otherwise TZ replaces that.
 void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter);
