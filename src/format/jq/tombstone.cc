@@ -23,7 +23,9 @@ struct Partial {
   Value value = unknown_value();
   /// Of an unknown value that is an object whose names are known.
   std::optional<std::map<std::string_view, Value>> members = {};
-  int conditions = 0;  ///< on the value, which must hold for this result to exist
+  /// Numbers the last of the conditions on the value that must hold for this result to exist, or is
+  /// 0. A later condition has a higher number.
+  int conditions = 0;
   /// It, or its member `value`, comes from a branch that `$value == null` has chosen.
   bool is_chosen = false;
 
@@ -85,7 +87,8 @@ bool reads_key(const Node& node) {
 
 class TombstoneFollower {
  public:
-  /// With `falls_back_to_key`, `A // B` is B if A needs the value and B is made from $key.
+  /// With `falls_back_to_key`, `A // B` and `try A catch B` are B if A needs the value and B is
+  /// made from $key.
   explicit TombstoneFollower(Run& run, bool falls_back_to_key = false)
       : run_(run), falls_back_to_key_(falls_back_to_key) {}
 
@@ -112,6 +115,8 @@ class TombstoneFollower {
   using Members = std::map<std::string_view, Value>;
 
   static Partials unknown(const Partial& in) { return {{.conditions = in.conditions}}; }
+
+  int new_condition() { return ++conditions_; }
 
   /// nullopt if the node uses the value.
   std::optional<Partials> evaluated(const Node& node, const Partial& in, const Scope* scope) {
@@ -170,10 +175,13 @@ class TombstoneFollower {
       case Op::kIf:
         return branches(node, in, scope);
       case Op::kOtherwise:
-        if (falls_back_to_key_ && reads_key(*parts[1]) && !truth(*parts[0], in, scope))
-          if (Partial key = only_result(*parts[1], in, scope); key.is_known()) return {key};
-        [[fallthrough]];
       case Op::kTry:
+        if (falls_back_to_key_ && parts.size() == 2 && reads_key(*parts[1]) &&
+            !truth(*parts[0], in, scope))
+          if (Partial key =
+                  only_result(*parts[1], node.op == Op::kTry ? unknown(in).front() : in, scope);
+              key.is_known())
+            return {key};
         return with_fallback(node, in, scope);
       case Op::kObject:
         return object(node, in, scope);
@@ -232,7 +240,7 @@ class TombstoneFollower {
   /// One side may decide alone.
   Partials logic(const Node& node, const Partial& in, const Scope* scope) {
     const bool decisive = node.op == Op::kOr;
-    const Partial maybe{in.value, in.members, in.conditions + 1};
+    const Partial maybe{in.value, in.members, new_condition()};
     bool knows_both = true;
     for (const Node* const side : node.operands) {
       const auto holds = truth(*side, maybe, scope);
@@ -246,25 +254,27 @@ class TombstoneFollower {
   Partials selected(const Node& condition, Partial in, const Scope* scope) {
     const auto holds = choose(condition, in, scope);
     if (holds == false) return {};
-    if (!holds) ++in.conditions;
+    if (!holds) in.conditions = new_condition();
     return {in};
   }
 
   Partials branches(const Node& node, Partial in, const Scope* scope) {
     if (const auto holds = choose(*node.operands[0], in, scope))
       return follow(*node.operands[*holds ? 1 : 2], in, scope);
-    ++in.conditions;
+    in.conditions = new_condition();
     Partials out = follow(*node.operands[1], in, scope);
+    in.conditions = new_condition();
     return either(std::move(out), follow(*node.operands[2], in, scope), in);
   }
 
   /// `try A catch B`, `A?` and `A // B`.
   Partials with_fallback(const Node& node, Partial in, const Scope* scope) {
-    ++in.conditions;
+    in.conditions = new_condition();
     Partials out = follow(*node.operands[0], in, scope);
-    const auto is_certain = [&](const Partial& p) {
-      return p.members && p.conditions == in.conditions;
+    const auto is_certain = [first = in.conditions](const Partial& p) {
+      return p.members && p.conditions == first;
     };
+    in.conditions = new_condition();
     Partials others;
     if (node.op == Op::kTry && node.operands.size() > 1) {
       others = follow(*node.operands[1], unknown(in).front(), scope);
@@ -409,6 +419,7 @@ class TombstoneFollower {
   Run& run_;
   const bool falls_back_to_key_;
   int depth_ = 0;
+  int conditions_ = 0;            ///< the highest number of a condition so far
   std::set<const Node*> chosen_;  ///< the bindings whose value has Partial::is_chosen
 };
 
@@ -417,6 +428,7 @@ std::vector<TombstoneResult> tombstone_results(const Partials& results,
   std::vector<TombstoneResult> out;
   for (const Partial& result : results) {
     TombstoneResult& one = out.emplace_back();
+    one.condition = result.conditions;
     if (!result.members) {
       one.has_unknown_topic = one.has_unknown_key = true;
       continue;
@@ -456,6 +468,16 @@ std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program) 
   if (std::ranges::none_of(out, &TombstoneResult::has_unknown_key)) return out;
   // Nor may it stand in for a row that has been deleted since the record got its key.
   return run.tombstone_lacks_row ? out : follow(true);
+}
+
+std::optional<Value> follow_key(Run& run, const Program& program) {
+  for (const bool falls_back_to_key : {false, true}) {
+    const Partials keys =
+        TombstoneFollower(run, falls_back_to_key).follow(*program.root, {}, nullptr);
+    if (run.tombstone_lacks_row) break;
+    if (keys.size() == 1 && keys[0].is_known() && keys[0].conditions == 0) return keys[0].value;
+  }
+  return std::nullopt;
 }
 
 bool may_be_true(Run& run, const Program& program) {

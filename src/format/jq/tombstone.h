@@ -18,6 +18,8 @@ struct TombstoneResult {
   /// `$value == null` has chosen a branch that gives a value, so the result is no tombstone.
   /// `fields` then has all known fields, including that value.
   bool has_value = false;
+  /// Results with the same number exist under the same condition on the value; 0 stands for none.
+  int condition = 0;
   bool has_unknown_topic = false;
   bool has_unknown_key = false;
   bool has_unknown_partition = false;
@@ -27,6 +29,9 @@ struct TombstoneResult {
 
 /// A key such as `.id // $key` counts as known: the program says what to use without the field.
 [[nodiscard]] std::vector<TombstoneResult> follow_tombstone(Run& run, const Program& program);
+/// Returns the result of a path such as that of --key-from, by the same rule. It is nullopt unless
+/// there is exactly one, whatever the value was.
+[[nodiscard]] std::optional<Value> follow_key(Run& run, const Program& program);
 /// Returns whether some value may make a result of the filter true.
 [[nodiscard]] bool may_be_true(Run& run, const Program& program);
 
