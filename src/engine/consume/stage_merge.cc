@@ -3,8 +3,25 @@
 #include <algorithm>
 
 namespace spool {
+namespace {
+
+bool is_rewound(const ConsumedPartition& p) {
+  return p.owned() && p.progress() == ConsumedPartition::Progress::kRewound;
+}
+
+}  // namespace
+
+Result<void> StageMerge::suspend() {
+  newest_id_ = -1;
+  return merge_ ? end() : Result<void>();
+}
+
+Result<void> StageMerge::note_rewinds() {
+  return std::ranges::any_of(subscription_.partitions(), is_rewound) ? suspend() : Result<void>();
+}
 
 Result<void> StageMerge::update(Sink& sink) {
+  if (sink.wants_one_partition()) return suspend();
   const auto is_read = [](const ConsumedPartition& p) {
     return p.state == ConsumedPartition::State::kReading;
   };
@@ -37,12 +54,12 @@ Result<void> StageMerge::update(Sink& sink) {
 /// A merged partition may be unassigned by now, assigned again under another id, or deleted.
 Result<void> StageMerge::end() {
   for (ConsumedPartition& p : subscription_.partitions()) {
-    if (p.owned() && merged_ids_.contains(p.id)) {
+    if (p.owned() && merged_ids_.contains(p.id) && !is_rewound(p)) {
       merge_->release(p);
       subscription_.consume_skipped(p);
     }
     if (subscription_.follows()) p.end = kNoLimit;
-    if (p.owned() && (consumer_.options.follow || !p.finished))
+    if (p.owned() && !is_rewound(p) && (consumer_.options.follow || !p.finished))
       TRY(subscription_.open(p, p.position()));
   }
   merge_.reset();

@@ -3,7 +3,7 @@
 /// partitions, as with --key-from. Otherwise a stale record could be the last one of its new key.
 ///
 /// A BacklogMerge does the merging, and this class keeps it in step with the group's assignments.
-/// After a rebalance, a new merge begins with what is left of the backlogs.
+/// After a rebalance or a rewind, a new merge begins with what is left of the backlogs.
 
 #include <optional>
 #include <set>
@@ -21,6 +21,9 @@ class StageMerge {
   StageMerge(Consumer& consumer, Subscription& subscription)
       : consumer_(consumer), subscription_(subscription) {}
 
+  /// Ends the merge if the sink has rewound a partition, so that update() begins another. Call it
+  /// before Subscription::poll(), which reopens such partitions.
+  [[nodiscard]] Result<void> note_rewinds();
   /// Begins, replaces or ends the merge if the assignments have changed. Call it after the
   /// subscription has changed, and before next().
   [[nodiscard]] Result<void> update(Sink& sink);
@@ -36,6 +39,8 @@ class StageMerge {
 
  private:
   [[nodiscard]] Result<void> end();
+  /// Ends the merge if there is one, and makes the next update() decide anew.
+  [[nodiscard]] Result<void> suspend();
 
   Consumer& consumer_;
   Subscription& subscription_;

@@ -4,6 +4,7 @@
 #include <queue>
 
 #include "base/check.h"
+#include "engine/programs/table_rules.h"
 #include "format/byte_scan.h"
 
 namespace spool {
@@ -218,9 +219,10 @@ bool InputQueue::deliver_merged(Runner& runner) {
   };
   for (int id = 0; id < std::ssize(partitions); ++id)
     add_head(id);
-  while (!heads.empty() && runner.accepts(heads.top().second)) {
+  while (!heads.empty()) {
     const int id = heads.top().second;
     heads.pop();
+    if (!runner.accepts(id)) continue;  // After a crash, --stream may want one partition alone.
     if (!deliver_next(runner, id)) return false;
     add_head(id);
   }
@@ -228,7 +230,8 @@ bool InputQueue::deliver_merged(Runner& runner) {
 }
 
 bool InputQueue::deliver(Runner& runner, bool expects_more) {
-  const bool merges = partitions.size() > 1 && !rules_.options.exec;
+  const bool merges =
+      partitions.size() > 1 && (!rules_.options.exec || feeds_command_by_time(rules_.options));
   if (merges && !deliver_merged(runner)) return false;
   for (int id = 0; id < std::ssize(partitions); ++id) {
     Partition& p = (*this)[id];

@@ -116,7 +116,8 @@ class InputQueue final : public ProgramInput {
   /// Gives the runner as many queued records as it accepts. Returns false if the runner has failed
   /// and wants no more. `expects_more` says that further records are about to be added. The runner
   /// may then wait to fill a batch, even if the queue runs empty. An external program gets one
-  /// partition after the other, and any other runner gets them in timestamp order.
+  /// partition after the other, unless feeds_command_by_time(). Otherwise they come in timestamp
+  /// order.
   [[nodiscard]] bool deliver(Runner& runner, bool expects_more);
   /// Returns whether deliver() would hand over a record now.
   [[nodiscard]] bool can_deliver(const Runner& runner) const;

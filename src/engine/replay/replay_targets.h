@@ -32,6 +32,9 @@ class ReplayTargets {
         options_(options),
         engine_(engine) {}
 
+  /// Refuses a job without a position that would outdate rows; see table_rules.h. `where` has the
+  /// expressions of --where. Call it before open(), which creates the targets.
+  [[nodiscard]] Result<void> check_tables(std::span<const JsonQuery> where);
   /// Finds or creates each target, and sets ReplaySource::target and ReplaySource::rule. If records
   /// have kept their partition numbers so far, a target gains the partitions that its source has
   /// gained. Fails with:
@@ -64,6 +67,8 @@ class ReplayTargets {
   }
 
  private:
+  [[nodiscard]] std::vector<TopicInfo> sources_of(const std::string& target) const;
+  [[nodiscard]] Result<TopicSpec> spec_for(const std::string& target) const;
   [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   void advise_of_retention();

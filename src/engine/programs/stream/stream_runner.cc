@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "engine/programs/failure_hints.h"
 #include "engine/programs/program_state.h"
+#include "engine/programs/table_rules.h"
 
 namespace spool {
 namespace {
@@ -24,6 +25,7 @@ constexpr std::size_t kSuspectPartitionsMax = 8;
 StreamRunner::StreamRunner(RunnerContext& context)
     : context_(context),
       options_(context.rules.options),
+      is_by_time_(feeds_command_by_time(options_)),
       launcher_(options_, context.engine, context.scratch_dir),
       results_(context),
       crashes_(context),
@@ -284,9 +286,11 @@ Result<void> StreamRunner::commit_ahead() {
 }
 
 /// Trials count records, but partitions return in another order after each rewind. So they search
-/// one partition at a time, beginning with that of the first unanswered record.
+/// one partition at a time, beginning with that of the first unanswered record. Partitions in
+/// timestamp order count as one.
 void StreamRunner::begin_search() {
   suspects_.clear();
+  if (is_by_time_) return run_limit_.on_failure(sent_, answered_);
   const auto add = [&](int id) {
     if (suspects_.size() < kSuspectPartitionsMax &&
         std::ranges::count(suspects_, id, &Suspect::assignment_id) == 0)

@@ -136,6 +136,9 @@ class StreamRunner final : public Runner {
 
   /// Returns whether no retry or search keeps the partition's records from the command.
   bool may_send(int id) const {
+    // In timestamp order, a retry holds up all partitions, and its record comes next by itself.
+    if (is_by_time_ && !(only_partition_ && crashes_.suspects(*only_partition_)))
+      return only_partition_ || retries_.empty();
     if (only_partition_) return *only_partition_ == id;
     return (suspects_.empty() || suspects_.front().assignment_id == id) &&
            (retries_.empty() || !retries_.contains(id));
@@ -196,6 +199,8 @@ class StreamRunner final : public Runner {
 
   RunnerContext& context_;
   const GroupOptions& options_;
+  /// The partitions come merged in timestamp order, also after a rewind.
+  const bool is_by_time_;
   CommandLauncher launcher_;
   ResultTransaction results_;
   PoisonPillDetector crashes_;
