@@ -135,6 +135,17 @@ def test_from_postgres(root):
             assert all("é" in line for line in output("spool", "consume", name))
 
 
+def test_changes_of_one_table(root):
+    enter(root)
+    with postgres():
+        sql(f"create table orders (id int, n int); create table orders2 (id int); {advice('select pg_create')}")
+        sql("insert into orders values (1); insert into orders2 values (2)")
+        for _ in range(2):
+            run(recipe("Capture changes from PostgreSQL"))
+            run(recipe("Write to PostgreSQL").replace("consume orders", "consume changes"))
+        equal(list(topic("changes", CHANGED_ID)()), [1])
+
+
 def test_null_and_zoneless_times(root):
     enter(root)
     script, stored = recipe("Load a PostgreSQL table"), topic("orders", ".id")
