@@ -39,6 +39,7 @@ INVALID = [
     "reset-offsets -g $G -t ${P}missing --to-latest", "reset-offsets -g $G -t $A --to-latest --to-earliest",
     "consume $A --lookup t ${P}missing --jq '$t[$key]'", "consume $A --lookup t $A --jq '$t'",
     "consume $A --slurpfile t no-such-file --jq '$t'", "consume $A -g $G --to $OUT'*'",
+    "consume $A --within 1h", "consume $A --reduce .", "consume $A -g $G --by '$key'", "consume $A --window 0s",
 ]
 
 
@@ -271,6 +272,26 @@ class Generator:
                    offsets=f"spool groups export ${{P}}{name}", writes=True)
         yield Step(f"spool consume --include ${{P}}{name}'-.*' -F '%t %k %v\\n'", "sorted_lines")
 
+    def total(self):
+        """Each kind of total is independent of the order of the records."""
+        source, _ = self.source()
+        name = f"${{P}}total{self.random.randrange(10**6)}"
+        by = self.pick("""--by '$key // "none"'""", "--by '$partition' --by '$offset % 2'")
+        command = words("spool consume", source, "--where '$value != null'", by)
+        if self.chance(0.2):
+            yield Step(f"{command} --within 366d --jq 'select($state == null) | 1'", "sorted_lines")
+            return
+        command = words(command, self.pick("", "--stats '$offset / 10'", "--reduce '$state + $offset'"),
+                        self.maybe(0.3, "--window 1s", "--window 1d"))
+        if " -p " in source or self.chance(0.5):
+            yield Step(command)
+            return
+        yield Step(f"spool topics create {name} -c cleanup.policy=compact", writes=True)
+        yield Step(f"{command} -g {name} --to {name}", offsets=f"spool groups export {name}", writes=True)
+        yield Step(f"spool consume {name} --last-per-key", "sorted_lines")
+        # The end offsets of both depend on the number of transactions.
+        yield Step(f"spool topics delete {name} {name}.state --yes", writes=True)
+
     def inspect_topics(self):
         topic = self.topic()
         yield self.pick(
@@ -344,7 +365,7 @@ def generate(seed, length):
     g = Generator(seed)
     weights = {g.produce: 6, g.abort: 1, g.consume: 10, g.consume_and_commit: 10, g.follow: 2, g.replay: 3,
                g.inspect_topics: 2, g.change_topic: 4, g.manage_groups: 3, g.reset_offsets: 3, g.invalid: 3,
-               g.library: 5, g.join: 2}
+               g.library: 5, g.join: 2, g.total: 2}
     steps = list(g.produce("$A"))
     while len(steps) < length:
         steps += g.random.choices(list(weights), weights.values())[0]()
