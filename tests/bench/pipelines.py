@@ -282,13 +282,9 @@ class Pipelines(run.Bench):
         self.same(self.out, self.expected)
 
     def state(self, name):
-        """The manual's count, beside the same script on a file."""
-        path = os.path.join(os.path.dirname(__file__), "../../man/spool-pipelines.7.md")
-        with open(path, encoding="ascii") as page:
-            script = re.search(r"count\.py <<.*?\n(.*?)^> EOF", page.read(), re.M | re.S)[1]
-        log, keyed, dump, count = (self.fresh(word) for word in ("log", "keyed", "dump", "count"))
-        with open(count, "w", encoding="ascii") as f:
-            f.write(re.sub(r"^> ", "", script, flags=re.M))
+        """A program that counts, beside the same script on a file."""
+        count = os.path.join(os.path.dirname(__file__), "../support/count_with_state.py")
+        log, keyed, dump = (self.fresh(word) for word in ("log", "keyed", "dump"))
         with open(self.lines(), encoding="ascii") as lines, open(keyed, "w", encoding="ascii") as f:
             f.writelines(f"{n % 8}|{line}" for n, line in enumerate(lines))
         spool = [self.spool, "-d", log]
