@@ -29,8 +29,9 @@ SPOOL = os.environ["SPOOL"]
 KILLS = int(sys.argv[1]) if sys.argv[1:] else 8
 WHERE = ["-b", sys.argv[2], "-X", "session.timeout.ms=6000"] if sys.argv[2:] else ["-d", "d"]
 RETRIES = ["--retries", "50", "--retry-delay", "10ms"]
-MANUAL = "".join((pathlib.Path(__file__).parents[2] / f"man/spool-{page}.7.md").read_text().replace("\n> ", "\n")
-                 for page in ("pipelines", "connectors"))
+COUNT = pathlib.Path(__file__).resolve().parents[1] / "support/count_with_state.py"
+MANUAL = "".join((pathlib.Path(__file__).parents[2] / page).read_text().replace("\n> ", "\n")
+                 for page in ("man/spool-pipelines.7.md", "tests/support/old_recipes.md"))
 
 
 def output(*argv, text=None):
@@ -116,7 +117,7 @@ def whole_job():
 
 def count():
     sent = torment("clicks", "--stream", "--to", "counts", "--state", "counts.state",
-                   "--run", sys.executable, "count.py")
+                   "--run", sys.executable, str(COUNT))
     totals = collections.Counter(key for key, _ in sent)
     wanted = sorted((key, str(n + 1)) for key, total in totals.items() for n in range(total))
     assert pairs(output(SPOOL, *WHERE, "consume", "counts", "-J").splitlines()) == wanted

@@ -1,4 +1,4 @@
-"""A PostgreSQL server of the system's package, which listens only on a socket in the test's folder."""
+"""A PostgreSQL server of the system's package, which by default listens only on a socket in the test's folder."""
 
 import contextlib
 import glob
@@ -12,8 +12,8 @@ TOOLS = max(glob.glob("/usr/lib/postgresql/*/bin"), default=None)
 
 
 @contextlib.contextmanager
-def postgres():
-    """In the present folder. Sets the environment for psql."""
+def postgres(port=None):
+    """In the present folder. Sets the environment for psql. With `port`, it also listens there on loopback."""
     home = os.path.abspath("pg")
     os.mkdir(home, 0o700)
     user = "nobody" if os.getuid() == 0 else None  # it refuses to run as root
@@ -22,9 +22,10 @@ def postgres():
         shutil.chown(home, user)
     quietly = {"user": user, "cwd": home, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
     subprocess.run([f"{TOOLS}/initdb", "-N", "-U", "spool", "-A", "trust", "data"], check=True, **quietly)
-    os.environ.update(PGHOST=home, PGUSER="spool", PGDATABASE="postgres", PGPORT="5432",
+    os.environ.update(PGHOST=home, PGUSER="spool", PGDATABASE="postgres", PGPORT=str(port or 5432),
                       PATH=f"{TOOLS}:{os.environ['PATH']}")
-    argv = [f"{TOOLS}/postgres", "-F", "-D", "data", "-h", "", "-k", home, "-c", "wal_level=logical"]
+    argv = [f"{TOOLS}/postgres", "-F", "-D", "data", "-h", "127.0.0.1" if port else "", "-k", home,
+            "-c", "wal_level=logical"]
     with serving(argv, signal.SIGINT, **quietly):
         yield
 

@@ -16,7 +16,8 @@ import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, Server, equal, main
 
 MANUAL = Path(__file__).resolve().parents[3] / "man"
-LOAD = re.search(r"cat >to-sqlite.py <<'EOF'\n(.*?)EOF", (MANUAL / "spool-connectors.7.md").read_text(), re.S)[1]
+LOAD = re.search(r"cat >to-sqlite.py <<'EOF'\n(.*?)EOF", (MANUAL.parent / "tests/support/old_recipes.md").read_text(),
+                 re.S)[1]
 TOTAL = """
 import json, os, sys
 sums = {s["key"]: int(s["value"]) for s in map(json.loads, open(os.environ["SPOOL_STATE"]))}

@@ -2,7 +2,8 @@
 # ctest: long slow
 """The recipes of spool-connectors(7), with small pages: twice in a row, through kills, and sinks after a reset.
 
-The advice in their prose is tested too. The recipe for DuckDB runs only where duckdb is on the PATH."""
+The advice in their prose is tested too, and so are the sinks that users have copied from release 0.11. The recipe
+for DuckDB runs only where duckdb is on the PATH."""
 
 import contextlib
 import gzip
@@ -20,7 +21,8 @@ import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, equal, eventually, main
 from postgres import pgbouncer, postgres
 
-PAGE = (Path(__file__).resolve().parents[3] / "man/spool-connectors.7.md").read_text()
+PAGE = "".join((Path(__file__).resolve().parents[3] / page).read_text()
+               for page in ("man/spool-connectors.7.md", "tests/support/old_recipes.md"))
 AWKWARD = "007 O'Neil \"é\" \\ $x&y=%"
 BIG = 1795292668348461001  # A double cannot tell it from its neighbours.
 CHANGED_ID = '.change | capture(":(?<n>[0-9]+) ").n'
