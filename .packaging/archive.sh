@@ -203,7 +203,12 @@ bundle_needed "$top/bin/spool"
 bundle_needed "$top/lib/libspool.so"
 # The module also brings simdjson, which the program loads on first use.
 bundle_needed "$work/build/src/format/schema/proto/libspool_protobuf.so"
-for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libexpat.so.1 libpcre2-8.so.0; do
+# SQLite's package has no licence file. Its notice is at the top of its header.
+sqlite=$licenses/$(basename "$libs"/conda-meta/libsqlite-*.json .json)
+mkdir "$sqlite"
+head -n 10 "$libs/include/sqlite3.h" >"$sqlite/NOTICE"
+for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libexpat.so.1 libpcre2-8.so.0 libpq.so.5 \
+	libsqlite3.so.0; do
 	bundle "$(private_name "$library")"
 done
 bundle sasl2/libgssapiv2.so

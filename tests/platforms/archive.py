@@ -19,6 +19,7 @@ from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(SOURCE / "tests/support"))
+from postgres import postgres  # noqa: E402
 from s3 import FaultProxy, Moto  # noqa: E402
 
 OLDEST_GLIBC = (2, 28)
@@ -86,7 +87,7 @@ def check_contents(archive, work):
                  "share/fish/vendor_completions.d/spool.fish", "share/doc/spool/copyright"):
         assert (top / name).is_file(), name
     for name in ("libcurl", "libprotobuf", "librdkafka", "libstdcxx", "openssl", "pcre2", "raft", "xxhash",
-                 "zlib", "zstd", "fmt", "libexpat", "re2", "snappy"):
+                 "zlib", "zstd", "fmt", "libexpat", "re2", "snappy", "libpq", "libsqlite", "openldap"):
         assert any(top.glob(f"share/doc/spool/licenses/{name}*/*")), f"no licence of {name}"
     for file in filter(Path.is_file, top.rglob("*")):
         content = file.read_bytes()
@@ -111,7 +112,7 @@ def check_local_commands(root, version):
     root.expect("seq 12 | spool -d log produce numbers -z zstd; spool -d log consume numbers -n 2", "11\n12\n")
     root.expect("spool -d log consume numbers --grep '^1[01]$'", "10\n11\n")
     loaded = root.run("LD_DEBUG=files spool -d log consume numbers").stderr
-    assert "isal" in loaded and not re.search("rdkafka|ssl|crypto|curl|expat|protobuf|pcre|simdjson|stdc",
+    assert "isal" in loaded and not re.search("rdkafka|ssl|crypto|curl|expat|protobuf|pcre|simdjson|stdc|-pq|sqlite",
                                               loaded), loaded
 
     (root.home / "u.avsc").write_text('{"type":"record","name":"U","fields":[{"name":"id","type":"long"}]}')
@@ -174,6 +175,20 @@ def check_offload(root, trusted, s3, https):
         root.expect(f"{spool} consume t -c 2", "1\n2\n")
     refused = root.run(f"{spool} consume t -c 2")
     assert refused.returncode == 1 and "certificate" in refused.stderr, refused
+
+
+def check_databases(root):
+    """PostgreSQL runs outside the root, and has its socket inside."""
+    load = """echo '{"n":7}' | spool -d tables produce t; spool -d tables consume t --to-table t"""
+    host("sqlite3 shop.db 'create table t (n integer)'", cwd=root.home)
+    os.chown(root.home / "shop.db", USER, USER)
+    root.output(f"{load} -g lite --db shop.db")
+    assert host("sqlite3 shop.db 'select n from t'", cwd=root.home) == "7\n"
+    root.path.parent.chmod(0o711)
+    with contextlib.chdir(root.home), postgres():
+        host("psql -Xqc 'create table t (n integer)'")
+        root.output(f"{load} -g pg --db 'postgresql://spool@/postgres?host=/home/pg'")
+        assert host("psql -XAtc 'table t'") == "7\n7\n"
 
 
 def check_library(root, top, compiler):
@@ -244,6 +259,7 @@ def main():
             root.expect(f"id -u; mkdir bin 'any where'; tar -xzf {archive.name} -C 'any where'; "
                         f"ln -s '../any where/{top.name}/bin/spool' bin", f"{USER}\n")
             check_local_commands(root, archive.name.split("-")[1])
+            check_databases(root)
             check_broker(root, trusted)
             check_offload(root, trusted, s3, proxy.endpoint.replace("http:", "https:"))
             check_library(root, top, compiler)
