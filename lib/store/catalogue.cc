@@ -132,6 +132,10 @@ std::string format_catalogue(const Catalogue& catalogue) {
     // Compiled, because creating a topic formats all the others again.
     body += fmt::format(FMT_COMPILE("topic {} {} {} {} {}"), t.name, t.id.text(), t.partitions,
                         t.created.value(), t.dense ? "dense" : "sparse");
+    // The mark comes first, because a limit of the topic's own replaces its entry when it is read.
+    if (const auto& [name, value] = TopicConfig::kKeepsTombstones;
+        t.config.keeps_tombstones_by_default())
+      body.append(" ").append(name).append("=") += value;
     for (const auto& [name, value] : t.config.values())
       body.append(" ").append(name).append("=") += encode(value);
     body += '\n';

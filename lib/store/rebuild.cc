@@ -49,6 +49,7 @@ Result<CatalogueEntry> entry_for(const TopicInfo& topic, const Uuid& id, const C
     }
   if (check_not_state(topic.name)) {
     TRY(out.config.set("retention.ms", "-1"));
+    out.config.keep_tombstones_by_default(true);
   } else {
     TRY(out.config.set("cleanup.policy", "compact"));
     TRY(out.config.set("segment.bytes", "16777216"));

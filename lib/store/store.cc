@@ -78,7 +78,7 @@ TopicInfo topic_info(const CatalogueEntry& e) {
 }
 
 std::int64_t segment_bytes_of(const TopicInfo& topic) {
-  return log_config(topic.config, topic.ours).segment_bytes;
+  return log_config(topic.config.own(), topic.ours).segment_bytes;
 }
 
 namespace {
@@ -415,7 +415,7 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
   p.topic_id = topic.id;
   p.ours = topic.ours;
   p.dense = topic.dense;
-  p.config = log_config(topic.config, topic.ours);
+  p.config = log_config(topic.config.own(), topic.ours);
   if (!topic.ours) return p;
   const auto now = [this, name = topic.name, id = *topic.id]() -> Result<CatalogueEntry> {
     TRY_ASSIGN(const auto catalogue, current_catalogue(env_));

@@ -438,7 +438,24 @@ Result<void> TopicConfig::set(std::string_view name, std::string_view value) {
 }
 
 void TopicConfig::keep(std::string_view name, std::string_view value) {
+  if (name == kKeepsTombstones.first && value == kKeepsTombstones.second) {
+    keeps_tombstones_by_default_ = true;
+    erase(name);
+    return;
+  }
   values_.insert_or_assign(std::string(name), std::string(value));
+}
+
+TopicConfig TopicConfig::own() const {
+  TopicConfig out = *this;
+  out.inherited_.clear();
+  return out;
+}
+
+TopicConfig::Values TopicConfig::marked_values() const {
+  Values out = values_;
+  if (keeps_tombstones_by_default_) out.insert(kKeepsTombstones);
+  return out;
 }
 
 bool TopicConfig::erase(std::string_view name) {
@@ -473,6 +490,8 @@ Result<void> TopicConfig::validate() const {
 
 std::optional<std::string_view> TopicConfig::text(std::string_view name) const {
   if (const auto at = values_.find(name); at != values_.end()) return at->second;
+  if (const auto at = inherited_.find(name); at != inherited_.end()) return at->second;
+  if (keeps_tombstones_by_default_ && name == kKeepsTombstones.first) return kLongMax;
   if (const TopicConfigDef* def = find_topic_config(name)) return def->preset;
   return std::nullopt;
 }
@@ -480,9 +499,8 @@ std::optional<std::string_view> TopicConfig::text(std::string_view name) const {
 std::string_view TopicConfig::effective(std::string_view name) const {
   const TopicConfigDef* def = find_topic_config(name);
   CHECK(def != nullptr);
-  const auto at = values_.find(name);
-  if (at == values_.end() || !validate_value(*def, at->second)) return def->preset;
-  return trim(at->second);
+  const std::string_view value = text(name).value_or(def->preset);
+  return value == def->preset || !validate_value(*def, value) ? def->preset : trim(value);
 }
 
 std::int64_t TopicConfig::number(std::string_view name) const {
@@ -501,7 +519,7 @@ std::int64_t TopicConfig::roll_ms() const {
 }
 
 std::optional<std::int64_t> TopicConfig::max_message_bytes() const {
-  if (!is_set("max.message.bytes")) return std::nullopt;
+  if (!is_set_or_inherited("max.message.bytes")) return std::nullopt;
   return number("max.message.bytes");
 }
 

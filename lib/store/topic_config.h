@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/result.h"
 #include "record/compress.h"
@@ -61,9 +62,10 @@ struct TopicConfigDef {
 /// one, or the topic's name of a broker config), malformed value, or value out of bounds.
 [[nodiscard]] Result<void> validate_topic_config(std::string_view name, std::string_view value);
 
-/// The configs that were set for one topic. The getters give Kafka's default where a config is not
-/// set, or where a value that another program wrote does not fit. They parse at each call: the
-/// storage engine reads them once per opened partition. Thread-safe as far as const.
+/// The effective config of one topic. The getters give the topic's own value, else one that it
+/// inherits from a broker, else Kafka's default. A value that another program wrote counts as the
+/// default if it does not fit. They parse at each call: the storage engine reads them once per
+/// opened partition. Thread-safe as far as const.
 class TopicConfig {
  public:
   using Values = std::map<std::string, std::string, std::less<>>;
@@ -75,15 +77,34 @@ class TopicConfig {
   /// Back to the default; false when it was not set.
   bool erase(std::string_view name);
 
+  /// Takes a broker's defaults for the configs that the topic does not set.
+  void inherit(const TopicConfig& defaults) { inherited_ = defaults.values_; }
+  /// Returns the config without what it inherits. Only a broker may delete records by its defaults.
+  [[nodiscard]] TopicConfig own() const;
+  /// Says whether tombstones stay for as long as neither the topic nor its broker sets
+  /// delete.retention.ms. Without this mark, they stay for Kafka's day.
+  void keep_tombstones_by_default(bool keeps) { keeps_tombstones_by_default_ = keeps; }
+  [[nodiscard]] bool keeps_tombstones_by_default() const { return keeps_tombstones_by_default_; }
+  /// This entry stands for that mark in the catalogue, in a cluster's metadata and in a request to
+  /// a directory's broker. set() and keep() turn it into the mark. An earlier release reads it as a
+  /// limit that is never reached.
+  static constexpr std::pair<const char*, const char*> kKeepsTombstones{"delete.retention.ms",
+                                                                        "+9000000000000000000"};
+  /// Returns values(), and kKeepsTombstones if the topic has the mark and no limit of its own.
+  [[nodiscard]] Values marked_values() const;
+
   /// Rules between configs, for after the last set(): min.compaction.lag.ms is at most
   /// max.compaction.lag.ms, and Kafka's rules for tiered storage. Errc::kUsage.
   [[nodiscard]] Result<void> validate() const;
 
-  /// What was set, in the order of names.
+  /// What the topic sets itself, in the order of names.
   [[nodiscard]] const Values& values() const { return values_; }
-  /// The text that was set, else the default's; nullopt for an unknown name that is not set.
+  /// The text that counts; nullopt for an unknown name that is not set.
   [[nodiscard]] std::optional<std::string_view> text(std::string_view name) const;
   [[nodiscard]] bool is_set(std::string_view name) const { return values_.contains(name); }
+  [[nodiscard]] bool is_set_or_inherited(std::string_view name) const {
+    return is_set(name) || inherited_.contains(name);
+  }
 
   // Segments.
   [[nodiscard]] std::int64_t segment_bytes() const { return number("segment.bytes"); }
@@ -99,7 +120,7 @@ class TopicConfig {
   [[nodiscard]] std::int64_t flush_ms() const { return number("flush.ms"); }
 
   // What may be appended, and how it is stored.
-  /// nullopt when not set: local commands have a limit of their own.
+  /// nullopt when neither set nor inherited: local commands have a limit of their own.
   [[nodiscard]] std::optional<std::int64_t> max_message_bytes() const;
   [[nodiscard]] bool log_append_time() const;
   [[nodiscard]] std::int64_t message_timestamp_before_max_ms() const {
@@ -137,6 +158,10 @@ class TopicConfig {
   }
 
   // Compaction.
+  /// Whether no limit applies to tombstones, so that delete_retention_ms() is INT64_MAX.
+  [[nodiscard]] bool keeps_tombstones() const {
+    return keeps_tombstones_by_default_ && !is_set_or_inherited("delete.retention.ms");
+  }
   [[nodiscard]] std::int64_t delete_retention_ms() const { return number("delete.retention.ms"); }
   [[nodiscard]] std::int64_t min_compaction_lag_ms() const {
     return number("min.compaction.lag.ms");
@@ -162,6 +187,8 @@ class TopicConfig {
   [[nodiscard]] bool has_policy(std::string_view policy) const;
 
   Values values_;
+  Values inherited_;
+  bool keeps_tombstones_by_default_ = false;
 };
 
 }  // namespace spool

@@ -19,11 +19,13 @@ constexpr std::size_t kUpkeepBytesMax = 64 << 10;
 }  // namespace
 
 CompactRules compact_rules(const TopicInfo& topic) {
+  const TopicConfig config = topic.config.own();
   CompactRules rules;
-  rules.delete_retention_ms = topic.config.delete_retention_ms();
-  rules.min_lag_ms = topic.config.min_compaction_lag_ms();
-  rules.max_lag_ms = topic.config.max_compaction_lag_ms();
-  rules.min_dirty_ratio = topic.config.min_cleanable_dirty_ratio();
+  rules.keeps_tombstones = config.keeps_tombstones();
+  if (!rules.keeps_tombstones) rules.delete_retention_ms = config.delete_retention_ms();
+  rules.min_lag_ms = config.min_compaction_lag_ms();
+  rules.max_lag_ms = config.max_compaction_lag_ms();
+  rules.min_dirty_ratio = config.min_cleanable_dirty_ratio();
   if (topic.ours) rules.producers = {.idempotent_max = SIZE_MAX, .keeps_resumable = true};
   return rules;
 }
@@ -48,9 +50,10 @@ bool retention_unknown(const TopicInfo& topic) {
 
 PartitionPlace upkeep_place(Store& store, const TopicInfo& topic, PartitionId partition) {
   PartitionPlace place = store.place(topic, partition);
-  if (!topic.ours && topic.config_known && topic.config.deletes()) {
-    place.config.retention_ms = topic.config.retention_ms();
-    place.config.retention_bytes = std::max<std::int64_t>(topic.config.retention_bytes(), -1);
+  if (const TopicConfig own = topic.config.own();
+      !topic.ours && topic.config_known && own.deletes()) {
+    place.config.retention_ms = own.retention_ms();
+    place.config.retention_bytes = std::max<std::int64_t>(own.retention_bytes(), -1);
   }
   return place;
 }

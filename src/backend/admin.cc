@@ -14,7 +14,7 @@ Result<std::optional<EffectiveConfigs>> Admin::describe_configs(TopicInfo& topic
   if (!topic.config_known) return std::nullopt;
   EffectiveConfigs out;
   for (const TopicConfigDef& def : topic_config_defs())
-    out[std::string(def.name)] = {std::string(def.preset), "default"};
+    out[std::string(def.name)] = {std::string(*topic.config.text(def.name)), "default"};
   // Local commands apply a size limit of their own.
   if (topic.ours && !topic.served) out["max.message.bytes"].value = std::to_string(kRecordBytesMax);
   for (const auto& [name, value] : topic.config.values())

@@ -3,14 +3,23 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "store/internal_topics.h"
 
 namespace spool {
+
+TopicConfig local_topic_config(std::string_view name, TopicSpec spec) {
+  if (!spec.config.is_set("retention.ms")) spec.config.keep("retention.ms", "-1");
+  spec.config.keep_tombstones_by_default(!spec.is_state && !is_internal_topic(name) &&
+                                         name != kStatusTopic);
+  return std::move(spec.config);
+}
 
 Result<TopicSpec> topic_like(std::span<const TopicInfo> sources, Likeness likeness) {
   TopicSpec out;
   if (likeness.contents) {
     CHECK(!sources.empty());
-    out.config = sources.front().config;
+    out.config = sources.front().config.own();
+    out.config.keep_tombstones_by_default(false);
   }
   if (likeness.timestamps && !likeness.batches) out.config.erase("message.timestamp.type");
   std::int64_t bytes_max = 0;

@@ -13,7 +13,12 @@ struct TopicSpec {
   TopicConfig config;
   /// Larger values of max.message.bytes, which are tried first: a cluster's policy may refuse them.
   std::vector<std::size_t> preferred_limits = {};
+  bool is_state = false;  ///< It holds the state of a program, which needs no old tombstones.
 };
+
+/// Returns the config of a topic that a command creates without -b. The topic keeps its records,
+/// whatever a broker's log.retention.ms says, and its tombstones until a limit is set.
+[[nodiscard]] TopicConfig local_topic_config(std::string_view name, TopicSpec spec);
 
 /// What the target's records have in common with those of its sources.
 struct Likeness {

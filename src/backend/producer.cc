@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/shell_words.h"
 #include "store/internal_topics.h"
+#include "store/upkeep.h"
 
 namespace spool {
 namespace {
@@ -58,13 +59,6 @@ Error missing_key(std::string_view topic, std::string_view hint) {
       .with_hint(std::string(hint));
 }
 
-std::optional<std::int64_t> expiry_ms(const TopicInfo& topic) {
-  const TopicConfig& c = topic.config;
-  if (!topic.config_known || !c.deletes() || c.log_append_time() || c.retention_ms() < 0)
-    return std::nullopt;
-  return c.retention_ms();
-}
-
 TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
     : info_(std::move(info)),
       options_(options),
@@ -89,8 +83,12 @@ void TopicProducer::derive_settings() {
       applies("message.timestamp.before.max.ms") ? c.message_timestamp_before_max_ms() : INT64_MAX;
   after_max_ms_ =
       applies("message.timestamp.after.max.ms") ? c.message_timestamp_after_max_ms() : INT64_MAX;
-  // Without its own retention.ms, a directory's topic may have the default of a running broker.
-  may_expire_ = retention_ && info_.config_known && (expiry_ms(info_) || !c.is_set("retention.ms"));
+  // A topic in the directory of a Kafka broker may follow a default that no file has.
+  const bool is_known = info_.config_known && (info_.ours || c.is_set_or_inherited("retention.ms"));
+  const std::int64_t limit_ms = is_known ? c.retention_ms() : kKafkaRetentionMs;
+  age_limit_ms_ = c.deletes() && !c.log_append_time() && limit_ms >= 0 ? limit_ms : INT64_MAX;
+  // An assumed limit is no reason to refuse a record.
+  may_expire_ = retention_ && is_known && age_limit_ms_ != INT64_MAX;
 }
 
 /// Otherwise the key needs no sample, which spares some small writes the read of the topic.

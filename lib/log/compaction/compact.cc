@@ -264,9 +264,14 @@ Result<Compacted> Compaction::run() {
     if (!folder && folder.error().code == Errc::kNotFound) return result_;
     TRY(tidy());
     if (options_.end_segment) TRY(end_segment());
+    bool maps_again = false;  // the run has gone back below the checkpoint
     for (int attempt = 1;;) {
-      TRY_ASSIGN(const CompactPlan plan,
+      TRY_ASSIGN(CompactPlan plan,
                  plan_compaction(env_, place_, rules_, reached.value_or(Offset(0))));
+      if (maps_again) {
+        plan.dirty_from = std::max(*reached, plan.log_start);
+        plan.dirty_bytes += std::exchange(plan.clean_bytes, 0);
+      }
       if (plan.dirty_from >= plan.upto) {
         // Nothing new; but tombstones and markers may have come of age.
         if (result_.passes > 0 || options_.when_due) break;
@@ -286,6 +291,11 @@ Result<Compacted> Compaction::run() {
       if (!*passed) break;
       reached = **passed;
       whole = *reached >= plan.upto;
+      // A run on request gives a horizon to the tombstones that an earlier one has left without.
+      if (whole && !options_.when_due && unmapped_ < *reached && !std::exchange(maps_again, true)) {
+        reached = std::exchange(unmapped_, kOffsetMax);
+        whole = false;
+      }
       // Segments may have ended meanwhile, and whoever ended them leaves them to this run.
       if (whole && !options_.when_due) break;
     }
@@ -371,7 +381,8 @@ CompactScope Compaction::scope(const CompactPlan& plan, const KeyMap& keys, Offs
                    .producers = producers,
                    .mapped_from = std::min(plan.dirty_from, plan.upto),
                    .purge_below = rules_.purge_below.value_or(kOffsetMax),
-                   .log_start = plan.log_start};
+                   .log_start = plan.log_start,
+                   .keeps_tombstones = rules_.keeps_tombstones};
   // A run keeps the tombstones that it met first, however many passes it takes.
   if (result_.passes > 1 && !options_.when_due)
     out.horizon_max = rules_.delete_retention_ms == 0 ? began_ - 1 : began_;

@@ -36,6 +36,8 @@ struct CompactRules {
   std::optional<Offset> purge_below = {};
   /// Of a replica: segments that reach beyond it may be truncated yet, so they supersede nothing.
   std::optional<Offset> high_watermark = {};
+  /// Tombstones stay and get no delete horizon, so delete_retention_ms applies only to markers.
+  bool keeps_tombstones = false;
 };
 
 /// What a run would find.

@@ -58,7 +58,7 @@ bool CompactFilter::survives(const BatchHeader& h, const RecordView& r) {
   if (!r.key) return false;
   if (scope_.superseded != nullptr && scope_.superseded->contains(r.offset)) return false;
   if (const auto newest = scope_.keys.find(*r.key); newest && *newest > r.offset) return false;
-  return r.value || !may_purge(h);
+  return r.value || scope_.keeps_tombstones || !may_purge(h);
 }
 
 Result<CompactFilter::Verdict> CompactFilter::judge(const BatchView& batch) {
@@ -103,9 +103,9 @@ Result<CompactFilter::Verdict> CompactFilter::judge_records(const BatchView& bat
     }
     if (!stays) continue;
     ++left;
-    tombstones = tombstones || !r->value;
-    if (!r->value && !has_horizon(h) && r->offset >= scope_.log_start &&
-        r->offset < scope_.mapped_to)
+    if (r->value || scope_.keeps_tombstones) continue;
+    tombstones = true;
+    if (!has_horizon(h) && r->offset >= scope_.log_start && r->offset < scope_.mapped_to)
       ++new_tombstones_;
   }
   if (!records.ok()) return fail(Errc::kCorrupt, "its records are malformed");

@@ -5,6 +5,7 @@
 ///   stay all. Records without a key go.
 /// - A tombstone that is the newest of its key stays until the batch's delete horizon, which is set
 ///   when it is first met: so late that every reader has had delete.retention.ms to see it.
+///   A topic without that limit keeps its tombstones, and they get no horizon.
 /// - Batches of an aborted transaction go. A transaction's marker goes when no batch of the
 ///   transaction is left and its own delete horizon, set when that was first seen, has passed.
 /// - A batch that a producer's state rests on stays without records: its last one, or where it has
@@ -62,6 +63,7 @@ struct CompactScope {
   Offset log_start{0};              ///< records below it are deleted already, and are not counted
   TimestampMs horizon_max{INT64_MAX};     ///< a later delete horizon counts as not reached
   const OffsetSet* superseded = nullptr;  ///< for a prediction: what earlier passes would remove
+  bool keeps_tombstones = false;
 };
 
 /// For the batches of a log in order. Not thread-safe.
@@ -85,8 +87,8 @@ class CompactFilter {
   [[nodiscard]] std::int64_t new_tombstones() const { return new_tombstones_; }
   /// After the last tombstone or marker that only `purge_below` has kept.
   [[nodiscard]] Offset purge_wanted() const { return purge_wanted_; }
-  /// The first tombstone below `mapped_from` that no run has met, so that the checkpoint is wrong.
-  /// It gets no horizon, because its key may still have older records.
+  /// The first tombstone below `mapped_from` without a horizon: either it had no limit so far, or
+  /// the checkpoint is wrong. It gets none yet, because its key may still have older records.
   [[nodiscard]] std::optional<Offset> first_unmapped() const { return first_unmapped_; }
 
  private:

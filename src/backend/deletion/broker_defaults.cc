@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/broker_config_requests.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/kafka/kafka_backend.h"
@@ -9,36 +10,10 @@
 #include "client/cluster/admin_channel.h"
 #include "protocol/errors.h"
 #include "protocol/messages/configs.h"
-#include "protocol/messages/metadata.h"
 #include "store/upkeep.h"
 
 namespace spool {
 namespace {
-
-/// log.retention.minutes or log.retention.hours in a broker's own configs, in milliseconds.
-std::optional<std::int64_t> coarse_retention_ms(const kafka::DescribeConfigsResponse& reply) {
-  for (const auto& [name, unit_ms] : {std::pair("log.retention.minutes", std::int64_t{60'000}),
-                                      std::pair("log.retention.hours", std::int64_t{3'600'000})})
-    for (const auto& result : reply.results)
-      for (const auto& config : result.configs)
-        if (std::int32_t n = 0; config.name == name && config.value && number(*config.value, n))
-          return n < 0 ? -1 : n * unit_ms;
-  return std::nullopt;
-}
-
-/// `call(request, response)` returns a response of that type, valid until the next call.
-Result<kafka::DescribeConfigsResponse> ask_broker_configs(
-    const std::vector<std::string_view>& names, const auto& call) {
-  // A broker describes only itself, so all ids are asked for.
-  TRY_ASSIGN(const auto metadata, call(kafka::MetadataRequest(), kafka::MetadataResponse()));
-  std::vector<std::string> ids;
-  for (const auto& broker : metadata.brokers)
-    ids.push_back(std::to_string(broker.node_id));
-  kafka::DescribeConfigsRequest request;
-  for (const std::string& id : ids)
-    request.resources.push_back({kafka::kBrokerResource, id, names});
-  return call(request, kafka::DescribeConfigsResponse());
-}
 
 Result<std::optional<std::string>> ask_broker_config(std::string_view name, const auto& call) {
   TRY_ASSIGN(const auto reply, ask_broker_configs({name}, call));
@@ -80,23 +55,7 @@ Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const 
   return out;
 }
 
-Result<std::optional<TopicConfig>> ask_new_topic_defaults(const auto& call) {
-  std::vector<std::string_view> names{"log.retention.minutes", "log.retention.hours"};
-  for (const TopicConfigDef& def : topic_config_defs())
-    if (!def.broker_name.empty()) names.push_back(def.broker_name);
-  TRY_ASSIGN(const auto reply, ask_broker_configs(names, call));
-  TopicConfig out;
-  for (const auto& result : reply.results)
-    for (const auto& config : result.configs)
-      for (const TopicConfigDef& def : topic_config_defs())
-        if (def.broker_name == config.name && config.value) out.keep(def.name, *config.value);
-  if (!out.is_set("retention.ms"))
-    out.keep("retention.ms",
-             std::to_string(coarse_retention_ms(reply).value_or(kKafkaRetentionMs)));
-  return out;
-}
-
-/// Gives `ask` such a `call` to the backend's broker; nullopt for a directory without one.
+/// Gives `ask` a `call` to the backend's broker; nullopt for a directory without one.
 template <class T>
 Result<std::optional<T>> ask_broker(Backend& backend, bool best_effort, const auto& ask) {
   constexpr std::int64_t kBestEffortMs = 3000;
@@ -126,7 +85,9 @@ Result<std::optional<TopicConfig>> broker_topic_defaults(Backend& backend,
 }
 
 std::optional<TopicConfig> new_topic_defaults(Backend& backend) {
-  const auto ask = [](const auto& call) { return ask_new_topic_defaults(call); };
+  const auto ask = [](const auto& call) {
+    return ask_new_topic_defaults(call, /*with_built_in=*/true);
+  };
   return ask_broker<TopicConfig>(backend, /*best_effort=*/true, ask).value_or(std::nullopt);
 }
 

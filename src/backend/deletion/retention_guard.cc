@@ -19,13 +19,6 @@ constexpr std::int64_t kLogLookLimitMs = 5000;
 /// added one.
 constexpr std::int64_t kLogLookPauseMs = 5000;
 
-TopicInfo with_config_defaults(TopicInfo topic, const std::optional<TopicConfig>& defaults) {
-  if (defaults)
-    for (const auto& [name, value] : defaults->values())
-      if (!topic.config.is_set(name)) topic.config.keep(name, value);
-  return topic;
-}
-
 /// Returns the time of a record from `cutoff` on if the partition has one, and else an earlier one.
 Result<TimestampMs> find_young_record(Consumer& consumer, Fetcher& log, TimestampMs cutoff) {
   NewestRecords newest(1);
@@ -46,28 +39,28 @@ class RetentionGuard final : public RetentionCheck {
       : backend_(backend), is_dry_run_(is_dry_run), producer_(producer), topic_(topic) {}
 
   bool is_expired(TimestampMs time) override {
-    if (std::time(nullptr) != second_) update_cutoff();
-    if (time >= cutoff_ || time < TimestampMs(0)) return false;
-    if (!has_defaults_) load_defaults();
-    return time < cutoff_;
+    if (std::time(nullptr) != second_) update_clock();
+    return !is_lifted_ && time >= TimestampMs(0) && now_ - time > kFreshMs &&
+           topic_.would_expire(time, now_);
   }
 
   Result<void> check(PartitionId partition, TimestampMs time, SourceRetention* source) override {
     PartitionAge& age = age_of(partition);
     if (!is_expired(time)) age.newest = std::max(age.newest, time);
     const auto passes = [&] {
-      return !is_expired(time) || age.newest >= cutoff_ ||
-             (source != nullptr && source->ms() <= limit_ms_);
+      return !is_expired(time) || age.newest >= cutoff() ||
+             (source != nullptr && source->ms() <= topic_.age_limit_ms());
     };
     if (passes()) return {};
-    if (topic_.renew_before_refusing()) update_cutoff();
+    (void)topic_.renew_before_refusing();
     if (!passes() && steady_ms() >= age.next_look_ms) look_at_log(partition);
     if (passes() || lift_limit()) return {};
     const auto alter = fmt::format("topics alter {} -c retention.ms=-1", shell_word(topic_.name()));
     return fail(
         Errc::kInvalid,
         fmt::format("the record is {} old, so topic '{}' would delete it at once: retention.ms={}",
-                    human_seconds((SystemClock().now() - time) / 1000), topic_.name(), limit_ms_),
+                    human_seconds((SystemClock().now() - time) / 1000), topic_.name(),
+                    topic_.age_limit_ms()),
         {is_new_in_dry_run() ? "to keep such records, give the new topic retention.ms=-1"
                              : "to keep such records, run: " + producer_.options().command(alter),
          "or give them the current time with --timestamp-from now"});
@@ -86,25 +79,14 @@ class RetentionGuard final : public RetentionCheck {
     return ages_[index];
   }
 
-  void update_cutoff() {
+  void update_clock() {
     second_ = std::time(nullptr);
-    const TopicInfo topic = with_config_defaults(topic_.info(), defaults_);
-    // Only a broker applies a default, and a cluster's configs include its defaults.
-    if (topic.config.is_set("retention.ms") || has_defaults_) {
-      const bool is_limited = topic.config.is_set("retention.ms") && !is_lifted_;
-      limit_ms_ = is_limited ? expiry_ms(topic).value_or(INT64_MAX) : INT64_MAX;
-    } else {
-      limit_ms_ = 0;
-    }
-    cutoff_ = TimestampMs(SystemClock().now().value() - std::max(limit_ms_, kFreshMs));
+    now_ = SystemClock().now();
   }
 
-  /// A directory's topic has the defaults of the broker that serves it, if any.
-  void load_defaults() {
-    has_defaults_ = true;
-    if (backend_.store() != nullptr && !is_new_in_dry_run())
-      defaults_ = broker_topic_defaults(backend_, topic_.name()).value_or(std::nullopt);
-    update_cutoff();
+  /// Records before this time have expired.
+  [[nodiscard]] TimestampMs cutoff() const {
+    return TimestampMs(now_.value() - std::max(topic_.age_limit_ms(), kFreshMs));
   }
 
   [[nodiscard]] bool is_new_in_dry_run() const {
@@ -118,7 +100,7 @@ class RetentionGuard final : public RetentionCheck {
     std::vector<PartitionId> wanted{partition};
     if (std::exchange(has_looked_, true))
       for (const PartitionId other : topic_.info().partitions)
-        if (other != partition && age_of(other).newest < cutoff_) wanted.push_back(other);
+        if (other != partition && age_of(other).newest < cutoff()) wanted.push_back(other);
     age_of(partition).next_look_ms = 0;
     const auto read = read_ages(wanted);
     // An unknown log counts as young.
@@ -140,7 +122,7 @@ class RetentionGuard final : public RetentionCheck {
       logs.push_back(owned.emplace_back(consumer->fetcher(topic_.info(), partition)).get());
     TRY(consumer->load_offsets(logs, {}));
     for (Fetcher* const log : logs) {
-      TRY_ASSIGN(const TimestampMs found, find_young_record(*consumer, *log, cutoff_));
+      TRY_ASSIGN(const TimestampMs found, find_young_record(*consumer, *log, cutoff()));
       PartitionAge& age = age_of(log->at.partition);
       age = {std::max(age.newest, found), steady_ms() + kLogLookPauseMs};
     }
@@ -161,7 +143,6 @@ class RetentionGuard final : public RetentionCheck {
           "the new topic '{}' gets retention.ms=-1, to keep its old records", topic_.name()));
     }
     is_lifted_ = true;
-    update_cutoff();
     return true;
   }
 
@@ -169,12 +150,8 @@ class RetentionGuard final : public RetentionCheck {
   const bool is_dry_run_;
   Producer& producer_;
   TopicProducer& topic_;
-  std::time_t second_ = 0;  ///< The next two are as of this second.
-  /// It is INT64_MAX without a limit, and 0 while it depends on defaults that are not loaded.
-  std::int64_t limit_ms_ = 0;
-  TimestampMs cutoff_;  ///< Records before this time have expired.
-  std::optional<TopicConfig> defaults_;
-  bool has_defaults_ = false;
+  std::time_t second_ = 0;
+  TimestampMs now_;  ///< It is read once in each second.
   /// It is indexed by partition. A deque keeps references valid while it grows.
   std::deque<PartitionAge> ages_;
   bool has_looked_ = false;
@@ -192,11 +169,11 @@ Result<std::int64_t> SourceRetention::ask() {
   if (!topic.config_known) return backend_.store() != nullptr ? INT64_MAX : 0;
   if (!topic.config.is_set("retention.ms")) {
     TRY_ASSIGN(const auto defaults, broker_topic_defaults(backend_, topic_));
-    topic = with_config_defaults(std::move(topic), defaults);
+    if (defaults) topic.config.inherit(*defaults);
   }
   const TopicConfig& config = topic.config;
   const bool expires =
-      config.deletes() && config.is_set("retention.ms") && config.retention_ms() >= 0;
+      config.deletes() && config.is_set_or_inherited("retention.ms") && config.retention_ms() >= 0;
   return expires ? config.retention_ms() : INT64_MAX;
 }
 

@@ -1,5 +1,7 @@
 #include "backend/directory/directory_admin.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "backend/directory/directory_backend.h"
@@ -8,6 +10,7 @@
 #include "backend/directory/open_transactions.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/tier_admin.h"
+#include "backend/new_topic.h"
 #include "client/cluster_status.h"
 #include "log/cluster_member.h"
 #include "log/lookup.h"
@@ -39,13 +42,6 @@ Result<void> read_broker_metadata(const LogEnv& env, ClusterDescription& out) {
           p.replica_nodes, p.isr_nodes, p.leader_id, Epoch(p.leader_epoch)};
   }
   return {};
-}
-
-/// Returns the config for a topic that is created locally, which does not follow a broker's
-/// log.retention.ms.
-TopicConfig kept_for_ever(TopicConfig config) {
-  if (!config.is_set("retention.ms")) config.keep("retention.ms", "-1");
-  return config;
 }
 
 bool has_objects(Store& store, const TopicInfo& topic) {
@@ -139,7 +135,8 @@ Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t 
     if (needs_cluster) TRY(ask(validate));
     return {};
   }
-  return creation_outcome(name, changes_.create(name, partitions, replicas, kept_for_ever(config)));
+  config = local_topic_config(name, {.config = std::move(config)});
+  return creation_outcome(name, changes_.create(name, partitions, replicas, config));
 }
 
 std::vector<Result<void>> DirectoryAdmin::create_topics(const std::vector<std::string>& names,
@@ -147,8 +144,15 @@ std::vector<Result<void>> DirectoryAdmin::create_topics(const std::vector<std::s
                                                         std::int32_t replicas,
                                                         const TopicConfig& config,
                                                         bool validate_only) {
-  if (!validate_only && names.size() > 1 && (replicas == 1 || replicas == -1))
-    if (const auto made = store_.create_topics(names, partitions, kept_for_ever(config))) {
+  const auto config_of = [&](const std::string& name) {
+    return local_topic_config(name, {.config = config});
+  };
+  const auto is_like_first = [&](const std::string& name) {
+    return config_of(name) == config_of(names.front());
+  };
+  if (!validate_only && names.size() > 1 && (replicas == 1 || replicas == -1) &&
+      std::ranges::all_of(names, is_like_first))
+    if (const auto made = store_.create_topics(names, partitions, config_of(names.front()))) {
       std::vector<Result<void>> out;
       for (std::size_t i = 0; i < names.size(); ++i)
         out.push_back(creation_outcome(names[i], (*made)[i]));

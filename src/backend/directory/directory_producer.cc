@@ -10,6 +10,7 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/folder_identity.h"
 #include "backend/directory/replay_writer.h"
+#include "backend/directory/served_defaults.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/transaction.h"
 #include "backend/key_sample.h"
@@ -169,10 +170,12 @@ class DirectoryProducer final : public Producer {
     return {};
   }
 
-  Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
+  Result<TopicInfo> find_topic(const std::string& name) override {
+    return defaults_.merged(store_.find_topic(name));
+  }
 
   Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& spec) override {
-    return create_target(store_, name, spec);
+    return defaults_.merged(create_target(store_, name, spec));
   }
 
   Batcher::TopicOptions topic_options(const TopicInfo& topic) const {
@@ -187,7 +190,9 @@ class DirectoryProducer final : public Producer {
     return o;
   }
 
-  bool configs_changed() override { return catalogue_.changed(store_.env()); }
+  bool configs_changed() override {
+    return defaults_.changed() || catalogue_.changed(store_.env());
+  }
 
   void reconfigure(TopicProducer& topic) override {
     if (!drain()) return;  // finish() has the error
@@ -219,6 +224,7 @@ class DirectoryProducer final : public Producer {
 
   Store& store_;
   CatalogueWatch catalogue_;
+  ServedDefaults defaults_{store_.env()};
   AppenderCache appenders_;
   std::optional<client::Transaction> transaction_;
   Batcher batcher_;  ///< its threads use the members above

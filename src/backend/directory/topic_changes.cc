@@ -73,7 +73,7 @@ Result<TopicInfo> TopicChanges::create(const std::string& name, std::int32_t par
   const auto made_before = [&](const Error& error) {
     if (!asked || error.code != Errc::kExists) return false;
     const auto there = store_.find_topic(name);
-    return there && there->ours && there->config == config &&
+    return there && there->ours && there->config.marked_values() == config.marked_values() &&
            there->partitions.size() == static_cast<std::size_t>(partitions);
   };
   return by_owner(
@@ -102,7 +102,8 @@ Result<void> TopicChanges::ask_create(Connection& server, const std::string& nam
   topic.name = name;
   topic.num_partitions = partitions;
   topic.replication_factor = static_cast<std::int16_t>(replicas);
-  for (const auto& [key, value] : config.values())
+  const TopicConfig::Values values = config.marked_values();
+  for (const auto& [key, value] : values)
     topic.configs.push_back({key, value});
   TRY_ASSIGN(const auto reply, server.call<kafka::CreateTopicsResponse>(request));
   TRY_ASSIGN(const auto row, only(reply.topics));

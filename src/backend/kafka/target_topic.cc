@@ -51,7 +51,7 @@ Result<void> create_target_topic(KafkaBackend& backend, const ProducerOptions& o
         backend.options().missing_topic(name).context + ", and allow.auto.create.topics is false",
         {"to create it, run: " + options.command(create + listed_configs(spec, " -c "))});
   TRY_ASSIGN(remote::Client* const client, backend.client());
-  const auto& configs = spec.config.values();
+  const TopicConfig::Values configs = spec.config.marked_values();
   auto made = remote::Admin(*client).create_topic({name, spec.partitions, -1, configs}, false);
   if (made && !backend.node) report_new_topic(backend, options, name, spec);
   if (made || !refuses_topic(made.error())) return made;

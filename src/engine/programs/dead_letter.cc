@@ -17,11 +17,11 @@ constexpr std::size_t kModestDeadLetterBytes = std::size_t{8} << 20;
 
 /// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
 /// Brokers also reject timestamps far from their clock; half of each limit leaves room for skew.
-TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& config) {
+TimestampMs dead_letter_timestamp(TimestampMs original, const TopicProducer& topic) {
+  const TopicConfig& config = topic.config();
   const TimestampMs now = SystemClock().now();
-  const bool expires_soon = config.deletes() && config.retention_ms() >= 0 &&
-                            original.value() < now.value() - config.retention_ms() / 2;
   const std::int64_t age = now.value() - std::max<std::int64_t>(original.value(), 0);
+  const bool expires_soon = age > 0 && topic.would_expire(original, now + age);
   const bool rejected = age > config.message_timestamp_before_max_ms() / 2 ||
                         -age > config.message_timestamp_after_max_ms() / 2;
   return expires_soon || rejected || original == kNoTimestamp ? now : original;
@@ -86,8 +86,8 @@ Result<void> DeadLetters::add(TopicProducer& topic, const ProducerRecord& origin
   const auto added = dead_letter_headers(original, facts);
   for (const auto& [name, value] : added)
     headers.push_back({name, value});
-  ProducerRecord dead_letter{dead_letter_timestamp(original.timestamp, topic.config()),
-                             original.key, original.value, headers};
+  ProducerRecord dead_letter{dead_letter_timestamp(original.timestamp, topic), original.key,
+                             original.value, headers};
   if (!facts.failure.end.errors.empty() && dead_letter.bytes() > topic.record_bytes_max())
     dead_letter.headers = dead_letter.headers.first(headers.size() - 1);
   TRY_ASSIGN(const PartitionId partition, assign_dead_letter(topic, dead_letter));

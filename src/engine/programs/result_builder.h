@@ -59,10 +59,7 @@ class ResultBuilder {
   [[nodiscard]] Result<void> open();
   /// Drops the cached route. Call it after each commit, because a topic may gain partitions, or get
   /// other configs.
-  void forget_route() {
-    route_.first = -1;
-    age_limit_.first = nullptr;
-  }
+  void forget_route() { route_.first = -1; }
   /// Returns a new parser that splits the program's output into records for add(). It requires that
   /// results go to a topic.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
@@ -187,8 +184,6 @@ class ResultBuilder {
   /// The last partition id and topic name for which route_for() fell back to route_of().
   /// Remembering them saves checking the name again.
   std::pair<int, std::string> checked_topic_{-1, {}};
-  /// This caches for how many milliseconds the last target keeps a record.
-  std::pair<const TopicProducer*, std::int64_t> age_limit_{nullptr, -1};
   TimestampMs oldest_input_{INT64_MAX};
   std::vector<HeaderView> headers_;
   std::vector<HeaderView> kept_headers_;

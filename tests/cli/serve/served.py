@@ -110,7 +110,8 @@ def test_same_as_without_a_server(root):
             different.append(f"{command}: {got!r:.2000}\nand without a server {wanted!r:.2000}")
     assert not different, "\n".join(different)
     equal(configs(served), configs(plain))
-    assert dict((c[0], c[2]) for c in configs(served))["new"] == ["dense", "retention.ms=-1"]
+    assert dict((c[0], c[2]) for c in configs(served))["new"] == [
+        "dense", "delete.retention.ms=+9000000000000000000", "retention.ms=-1"]
     # What needs the directory to itself.
     for command in (["topics", "compact", "keyed"], ["topics", "repair", "b", "-y"],
                     ["replay", "new", "--verbatim", "--to-topic", "other"]):
