@@ -305,8 +305,10 @@ Result<void> BackupUpdate::note_lowered_limits() {
     if (!before.config.is_set("retention.ms"))
       before.config.keep("retention.ms", std::to_string(kKafkaRetentionMs));
     const TopicInfo now = with_broker_limits(topic, next_, snapshot_.files);
-    const auto lowered =
-        find_lowered_limit({backup_, before, source_, now, previous_->kept.contains(topic.name)});
+    const LimitComparison both{backup_, before, source_, now, previous_->kept.contains(topic.name)};
+    auto lowered = find_lowered_limit(both);
+    if (!lowered) lowered = find_new_compaction(both);
+    if (!lowered) lowered = find_total_trim(both);
     if (!lowered) continue;
     note_loss(saved, lowered->loss, lowered->remedy);
     keeps_configs =
@@ -325,7 +327,7 @@ void BackupUpdate::note_lost_configs(const TopicInfo& topic) {
   const auto saved = saved_topics_.find(topic.name);
   if (saved == saved_topics_.end() || topic.dense ||
       topic.config.values() != TopicConfig::Values{{"retention.ms", "-1"}} || !saved->second.ours ||
-      saved->second.config == topic.config)
+      saved->second.config.values() == topic.config.values())
     return;
   const auto shows_repair = [&](const auto& file) {
     return file.first.starts_with("spool.bad-spool.topics-") &&

@@ -7,8 +7,11 @@
 #include "backend/deletion/config_effects.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
+#include "group/offset_store.h"
+#include "log/checkpoint.h"
 #include "log/deletion/deletion.h"
 #include "log/lookup.h"
+#include "log/record_stream.h"
 #include "store/upkeep.h"
 
 namespace spool::backup {
@@ -19,6 +22,12 @@ struct ExpiredRange {
   Offset from;
   Offset to;
 };
+
+Offset cleaner_checkpoint(const LogEnv& env, const PartitionPlace& place) {
+  return checkpoint_offset(env, kCleanerCheckpoint, place)
+      .value_or(std::nullopt)
+      .value_or(Offset(0));
+}
 
 /// The records of a partition that the backup itself has. A log that cannot be read has none:
 /// copying it reports the damage.
@@ -37,6 +46,16 @@ class SavedRecords {
     const std::int64_t now = env_.clock.now().value();
     if (ms < 0 || ms > now) return view_.log_start;
     return offset_for_time(env_, place_, view_, TimestampMs(now - ms)).value_or(view_.log_start);
+  }
+  /// Whether a consumer would get a record from `offset` on. Markers and aborted records take up
+  /// offsets too.
+  [[nodiscard]] bool has_record_from(Offset offset) const {
+    if (std::max(offset, view_.log_start) >= view_.log_end) return false;
+    RecordStream records(env_, place_, std::max(offset, view_.log_start), {});
+    return records.next().value_or(RecordStream::Step::kRecord) == RecordStream::Step::kRecord;
+  }
+  [[nodiscard]] Offset compacted_to() const {
+    return std::max(view_.log_start, cleaner_checkpoint(env_, place_));
   }
   [[nodiscard]] std::int64_t bytes() const { return partition_bytes(env_, place_, view_); }
   [[nodiscard]] ExpiredRange range(Offset from, Offset to) const {
@@ -69,20 +88,36 @@ std::optional<std::string_view> dynamic_config(const SmallFiles& files, std::str
   return out;
 }
 
+std::int64_t bytes_in_both_tiers(const LogEnv& env, const PartitionPlace& place,
+                                 const PartitionView& view) {
+  return partition_bytes(env, place, view) + (view.remote ? view.remote->bytes() : 0);
+}
+
+/// Steady retention leaves a log near its limit.
+bool is_near_size_limit(const TopicInfo& topic, std::int64_t bytes) {
+  return size_limit(topic) >= 0 && bytes >= size_limit(topic) / 2;
+}
+
+/// The offset up to which some group has read the partition.
+Offset furthest_read(const std::map<std::string, GroupRecord>& groups, const TopicPartition& at) {
+  Offset out(0);
+  for (const auto& [name, group] : groups)
+    if (const auto committed = group.offsets.find(at); committed != group.offsets.end())
+      out = std::max(out, committed->second.offset);
+  return out;
+}
+
 /// Where the source's log starts once its size limit has applied, unless that start has another
 /// cause, such as a trim.
 Offset start_by_size(const LimitComparison& c, const PartitionPlace& place,
                      const PartitionView& view, const SavedRecords& copy, bool lowered) {
   const LogEnv& env = c.source.env();
-  const std::int64_t bytes =
-      partition_bytes(env, place, view) + (view.remote ? view.remote->bytes() : 0);
+  const std::int64_t bytes = bytes_in_both_tiers(env, place, view);
   if (lowered && bytes + copy.bytes() > size_limit(c.topic)) {
     const auto plan = plan_retention(env, without_age_limit(place), RetentionReach::kCutBySize);
     return plan ? plan->new_start : view.log_start;
   }
-  // Steady retention leaves a log near its limit.
-  const bool is_steady = size_limit(c.saved) >= 0 && bytes >= size_limit(c.saved) / 2;
-  return c.was_kept && !is_steady ? view.log_start : Offset(0);
+  return c.was_kept && !is_near_size_limit(c.saved, bytes) ? view.log_start : Offset(0);
 }
 
 }  // namespace
@@ -131,6 +166,56 @@ std::optional<LoweredLimit> find_lowered_limit(const LimitComparison& topics) {
                           ? "has lost " + offsets + " in the source"
                           : fmt::format("has a lowered {}, which deletes {}", limits, offsets),
                       deleted ? "" : "to keep the records, run: " + spool_command(undo)};
+}
+
+std::optional<LoweredLimit> find_new_compaction(const LimitComparison& topics) {
+  const auto& [backup, saved, source, topic, was_kept] = topics;
+  if (!saved.config_known || saved.config.compacts()) return std::nullopt;
+  // Restoring the policy does not bring back what compaction has deleted.
+  const bool may_have_compacted = !topic.dense && (was_kept || saved.dense);
+  if (!topic.config.compacts() && !may_have_compacted) return std::nullopt;
+  std::vector<ExpiredRange> ranges;
+  bool deleted = false;
+  for (const PartitionId partition : saved.partitions) {
+    const SavedRecords copy(backup, saved, partition);
+    if (!copy.has_record_from(Offset(0))) continue;
+    ranges.push_back(copy.range(copy.first_kept(-1), kOffsetMax));
+    deleted = deleted || cleaner_checkpoint(source.env(), source.place(topic, partition)) >
+                             copy.compacted_to();
+  }
+  if (ranges.empty() || (!topic.config.compacts() && !deleted)) return std::nullopt;
+  const std::string undo = fmt::format(
+      "topics alter {} -c {}", shell_word(topic.name),
+      shell_word(fmt::format("cleanup.policy={}", *saved.config.text("cleanup.policy"))));
+  return LoweredLimit{
+      fmt::format("{} compacted, which keeps only the latest record of each key in {}",
+                  topic.config.compacts() ? "is now" : "was", describe_expired(ranges)),
+      deleted ? "" : "to keep the records, run: " + spool_command(undo)};
+}
+
+std::optional<LoweredLimit> find_total_trim(const LimitComparison& topics) {
+  const auto& [backup, saved, source, topic, was_kept] = topics;
+  if (is_internal_topic(topic.name)) return std::nullopt;
+  std::vector<ExpiredRange> ranges;
+  std::optional<std::map<std::string, GroupRecord>> groups;
+  for (const PartitionId partition : saved.partitions) {
+    const SavedRecords copy(backup, saved, partition);
+    const PartitionPlace place = source.place(topic, partition);
+    const PartitionView view = view_partition(source.env(), place).value_or(PartitionView());
+    if (copy.has_record_from(view.log_start)) return std::nullopt;
+    if (!copy.has_record_from(Offset(0)) ||
+        is_near_size_limit(topic, bytes_in_both_tiers(source.env(), place, view)))
+      continue;
+    // Offsets that cannot be read do not show that a record was consumed.
+    if (!groups)
+      groups = OffsetStore(source).groups().value_or(std::map<std::string, GroupRecord>());
+    const Offset from = std::max(copy.first_kept(age_limit(topic.config)),
+                                 furthest_read(*groups, {topic.name, partition}));
+    if (copy.has_record_from(from)) ranges.push_back(copy.range(from, view.log_start));
+  }
+  if (ranges.empty()) return std::nullopt;
+  return LoweredLimit{
+      "was trimmed in the source, although no group has read " + describe_expired(ranges), ""};
 }
 
 std::optional<Diagnostic> expired_records_warning(Store& backup, const Manifest& manifest,

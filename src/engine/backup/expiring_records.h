@@ -1,5 +1,6 @@
 #pragma once
-/// Finds the records of a backup that retention deletes, of which it may have the only other copy.
+/// Finds the records of a backup that retention, compaction or a trim deletes, of which it may have
+/// the only other copy.
 
 #include <optional>
 #include <string>
@@ -33,6 +34,13 @@ struct LoweredLimit {
 /// Whether the source deletes records of the backup that its earlier limits would keep. Only one
 /// run sees both limits, so records that the source has yet to delete count too.
 [[nodiscard]] std::optional<LoweredLimit> find_lowered_limit(const LimitComparison& topics);
+
+/// Whether the source has begun to compact a topic of which the backup has records.
+[[nodiscard]] std::optional<LoweredLimit> find_new_compaction(const LimitComparison& topics);
+
+/// Whether a trim has removed all of the backup's records from the source, including some that
+/// retention would have kept and that no group has read.
+[[nodiscard]] std::optional<LoweredLimit> find_total_trim(const LimitComparison& topics);
 
 /// Of the records in `backup` that have already expired when `topic` is restored.
 [[nodiscard]] std::optional<Diagnostic> expired_records_warning(Store& backup,
