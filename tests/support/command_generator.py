@@ -38,6 +38,8 @@ INVALID = [
     "groups copy ${P}missing $G", "groups delete-offsets ${P}missing -t $A", "reset-offsets -g $G -t $A:9 --to-latest",
     "reset-offsets -g $G -t ${P}missing --to-latest", "reset-offsets -g $G -t $A --to-latest --to-earliest",
     "consume $A --lookup t ${P}missing --jq '$t[$key]'", "consume $A --lookup t $A --jq '$t'",
+    "consume $A --to-file out/x", "consume $A -g $G --to-file out/x.csv", "consume $A -g $G --to-table t",
+    "consume $A -g $G --to-table t --db no-such-file",
     "consume $A --slurpfile t no-such-file --jq '$t'", "consume $A -g $G --to $OUT'*'",
     "consume $A --within 1h", "consume $A --reduce .", "consume $A -g $G --by '$key'", "consume $A --window 0s",
 ]
@@ -292,6 +294,22 @@ class Generator:
         # The end offsets of both depend on the number of transactions.
         yield Step(f"spool topics delete {name} {name}.state --yes", writes=True)
 
+    def store(self):
+        """The second run of a job has nothing to add."""
+        source, _ = self.source()
+        name = f"store{self.random.randrange(10**6)}"
+        command = words("spool consume", source, f"-g ${{P}}{name}", self.maybe(0.3, *FILTERS))
+        if self.chance(0.5):
+            command += f" -F '%t %p %o %v\\n' --to-file '{name}/\\($partition).gz'"
+            result = f"find {name} -name '*.gz' -exec zcat {{}} +"
+        else:
+            yield Step(f"sqlite3 {name} 'create table t (id primary key, v)'")
+            row = """'{id: "\\($topic) \\($partition) \\($offset)", v: $value}'"""
+            command += f" --where '$value != null' --jq {row} --to-table t --db {name}"
+            result = f"sqlite3 {name} 'select * from t'"
+        yield from [Step(command, offsets=f"spool groups export ${{P}}{name}")] * 2
+        yield Step(result, "sorted_lines")
+
     def inspect_topics(self):
         topic = self.topic()
         yield self.pick(
@@ -365,7 +383,7 @@ def generate(seed, length):
     g = Generator(seed)
     weights = {g.produce: 6, g.abort: 1, g.consume: 10, g.consume_and_commit: 10, g.follow: 2, g.replay: 3,
                g.inspect_topics: 2, g.change_topic: 4, g.manage_groups: 3, g.reset_offsets: 3, g.invalid: 3,
-               g.library: 5, g.join: 2, g.total: 2}
+               g.library: 5, g.join: 2, g.total: 2, g.store: 2}
     steps = list(g.produce("$A"))
     while len(steps) < length:
         steps += g.random.choices(list(weights), weights.values())[0]()
