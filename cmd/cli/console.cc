@@ -14,6 +14,7 @@
 
 #include "base/job_pulse.h"
 #include "base/shell_words.h"
+#include "engine/health/record_errors.h"
 #include "runtime/child.h"
 #include "runtime/output.h"
 #include "runtime/report_policy.h"
@@ -43,7 +44,9 @@ std::string message_line(std::string_view prefix, int color, std::string_view te
 
 void print_diagnostic(const Diagnostic& diagnostic) {
   constexpr int kRed = 31, kYellow = 33, kCyan = 36;
-  if (diagnostic.level == Level::kError) job_pulse::on_error(diagnostic.text);
+  if (diagnostic.level == Level::kError)
+    job_pulse::on_error(diagnostic.code ? without_record_text(*diagnostic.code, diagnostic.text)
+                                        : diagnostic.text);
   std::string lines =
       message_line("spool:", diagnostic.level == Level::kError ? kRed : kYellow,
                    (diagnostic.level == Level::kWarning ? "warning: " : "") + diagnostic.text);

@@ -49,7 +49,7 @@ void Reporter::report(const Diagnostic& diagnostic) const {
 }
 
 void Reporter::report(Level level, const Error& error) const {
-  report({level, error.summary(), error.hints});
+  report({level, error.summary(), error.hints, error.code});
 }
 
 void Reporter::error(std::string text, Hints hints) const {

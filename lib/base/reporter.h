@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/result.h"
@@ -25,6 +26,7 @@ struct Diagnostic {
   Level level = Level::kError;
   std::string text;  ///< what happened and where, without a prefix or a final stop
   Hints hints = {};
+  std::optional<Errc> code = {};  ///< of the Error that it reports, if any
 
   /// The text and the hints on one line, for a log or a callback.
   [[nodiscard]] std::string line() const;
