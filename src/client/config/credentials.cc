@@ -23,6 +23,11 @@ constexpr auto kTlsCredentials = std::to_array<std::string_view>(
 constexpr auto kTlsTrust =
     std::to_array<std::string_view>({"ssl.ca.location", "ssl.ca.pem", "ssl.crl.location",
                                      "ssl.truststore.location", "ssl.truststore.certificates"});
+/// These unlock or describe a key, and are of no use without it.
+constexpr auto kKeyDetails = std::to_array<std::string_view>({"ssl.key.", "ssl.keystore."});
+/// These may follow "schema.registry.".
+constexpr auto kRegistryCredentials =
+    std::to_array<std::string_view>({"basic.auth.", "bearer.auth.", "request.header."});
 
 bool has_prefix_in(std::string_view name, std::span<const std::string_view> prefixes) {
   return std::ranges::any_of(prefixes, [&](std::string_view p) { return name.starts_with(p); });
@@ -49,7 +54,39 @@ std::set<std::string> bootstrap_addresses(const Settings& settings) {
   return out;
 }
 
+bool is_key_property(std::string_view name) {
+  return has_prefix_in(name, kTlsCredentials) || has_prefix_in(name, kKeyDetails);
+}
+
+bool names_other_brokers(const Settings& top, const Settings& profile) {
+  const auto addresses = [](const Settings& settings) {
+    Settings resolved{settings.servers, {}};
+    return bootstrap_addresses(resolve_servers(resolved) ? resolved : settings);
+  };
+  return !top.servers.empty() && !std::ranges::includes(addresses(top), addresses(profile));
+}
+
+/// Without a URL beside them, a registry's credentials belong to the brokers beside them.
+bool names_other_registry(const Settings& top, const Settings& profile) {
+  const std::string* const shared = top.find("schema.registry.url");
+  if (shared == nullptr) return names_other_brokers(top, profile);
+  const std::string* const own = profile.find("schema.registry.url");
+  const auto trimmed = [](const std::string& url) {
+    return url.substr(0, url.find_last_not_of('/') + 1);
+  };
+  return own != nullptr && trimmed(*own) != trimmed(*shared);
+}
+
 }  // namespace
+
+bool profile_inherits(std::string_view name, const Settings& top, const Settings& profile) {
+  if (has_prefix_in(name, kSaslCredentials) || is_key_property(name))
+    return !names_other_brokers(top, profile);
+  constexpr std::string_view kRegistry = "schema.registry.";
+  if (name.starts_with(kRegistry)) name.remove_prefix(kRegistry.size());
+  return !(has_prefix_in(name, kRegistryCredentials) || is_key_property(name)) ||
+         !names_other_registry(top, profile);
+}
 
 Result<void> check_protocol_is_named(const Settings& settings) {
   if (settings.find("security.protocol") != nullptr) return {};

@@ -13,4 +13,10 @@ namespace spool::remote {
 /// translated settings.
 [[nodiscard]] bool lends_credentials(const Settings& source, const Settings& target);
 
+/// Whether a profile inherits the property `name` from the top of its config file. It does not if
+/// that is a credential, and the profile names another address than the one beside it. `top` and
+/// `profile` each have only their own lines.
+[[nodiscard]] bool profile_inherits(std::string_view name, const Settings& top,
+                                    const Settings& profile);
+
 }  // namespace spool::remote

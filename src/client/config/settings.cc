@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/properties.h"
+#include "client/config/credentials.h"
 #include "client/config/java_config.h"
 #include "net/listener.h"
 
@@ -227,6 +228,7 @@ Result<void> read_settings(std::string_view text, const std::string& path,
   std::string names;
   TRY_ASSIGN(const auto lines, parse_properties(text, path));
   std::vector<const PropertyLine*> chosen;
+  std::size_t shared = 0;  // So many of the chosen lines precede the first profile.
   const PropertyLine* malformed = nullptr;
   for (const PropertyLine& p : lines) {
     if (const auto section = section_of(p.text)) {
@@ -239,6 +241,7 @@ Result<void> read_settings(std::string_view text, const std::string& path,
       break;
     } else if (counts) {
       chosen.push_back(&p);
+      if (names.empty()) ++shared;
     }
   }
   const bool java_file = std::ranges::any_of(chosen, [](const PropertyLine* p) {
@@ -250,7 +253,13 @@ Result<void> read_settings(std::string_view text, const std::string& path,
     return fail(Errc::kUsage, fmt::format("'{}', line {}: {}", path, p->line, cause),
                 std::move(hints));
   };
-  for (const PropertyLine* p : chosen) {
+  Settings top;
+  Settings own;
+  for (std::size_t i = 0; profile && i < chosen.size(); ++i)
+    if (const auto value = property_value(*chosen[i], java_file))
+      (i < shared ? top : own).set(chosen[i]->name, *value);
+  for (std::size_t i = 0; const PropertyLine* p : chosen) {
+    if (i++ < shared && !profile_inherits(p->name, top, own)) continue;
     auto value = property_value(*p, java_file);
     if (!value) return invalid(p, R"(malformed \uXXXX escape)", {R"(write a backslash as \\)"});
     if (p->name == "username" || p->name == "password")
