@@ -82,6 +82,24 @@ void SecurityService::publish(security::StatePtr state) {
   state_.swap(state);
   has_quotas_ = !state_->quotas().empty();
   ++generation_;
+  std::erase_if(watches_, [this](const auto& entry) {
+    const bool is_deleted = !state_->users().contains(entry.second.user);
+    if (is_deleted) entry.second.revoke();
+    return is_deleted;
+  });
+}
+
+void SecurityService::watch_user(const void* login, std::string user,
+                                 std::function<void()> revoke) {
+  const std::lock_guard guard(mutex_);
+  // The login may have been checked against an earlier state.
+  if (!state_->users().contains(user)) return revoke();
+  watches_[login] = {std::move(user), std::move(revoke)};
+}
+
+void SecurityService::unwatch_user(const void* login) {
+  const std::lock_guard guard(mutex_);
+  watches_.erase(login);
 }
 
 bool SecurityService::unrestricted(std::string_view principal) const {

@@ -3,8 +3,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <string_view>
 
 #include "broker/metadata/metadata_store.h"
@@ -61,6 +64,12 @@ class SecurityService {
   /// Puts a committed state in force.
   void publish(security::StatePtr state);
 
+  /// Calls `revoke`, from any thread, once `user` has no stored credential; that may be at once. It
+  /// must not block. `login` identifies the caller, and replaces its earlier registration.
+  void watch_user(const void* login, std::string user, std::function<void()> revoke);
+  /// On return, `revoke` is neither running nor called later.
+  void unwatch_user(const void* login);
+
   [[nodiscard]] DenialLog& denial_log() { return denial_log_; }
   void count_denial() { ++denials_; }
   void count_failed_login() { ++failed_logins_; }
@@ -72,6 +81,11 @@ class SecurityService {
   [[nodiscard]] security::QuotaMeters& quota_meters() { return *quota_meters_; }
 
  private:
+  struct UserWatch {
+    std::string user;
+    std::function<void()> revoke;
+  };
+
   [[nodiscard]] bool all_listeners_authenticate() const;
   [[nodiscard]] bool unrestricted(std::string_view principal) const;
 
@@ -80,7 +94,8 @@ class SecurityService {
   /// A new node learns only from its cluster whether ACLs are stored, and assumes so until then.
   std::atomic<bool> awaits_acls_{false};
   std::mutex change_mutex_;   ///< serializes change()
-  mutable std::mutex mutex_;  ///< guards state_
+  mutable std::mutex mutex_;  ///< guards state_ and watches_
+  std::map<const void*, UserWatch> watches_;
   security::StatePtr state_ = std::make_shared<const security::State>();
   std::atomic<std::uint64_t> generation_{0};
   std::atomic<bool> has_quotas_{false};

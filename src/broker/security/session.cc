@@ -97,6 +97,7 @@ void Session::end() {
     if (exchange_) broker_.logins().cancel(hash_queue(), ticket_);
     finish_login();
   }
+  if (watches_user_) broker_.security().unwatch_user(this);
   phase_ = Phase::kClose;
   connection_ = nullptr;
 }
@@ -133,6 +134,28 @@ void Session::set_user(std::string_view user) {
       Identity{fmt::format("User:{}", user), identity_->host, false});
 }
 
+bool Session::uses_stored_credential() const {
+  return mechanism_->name != "PLAIN" || listener_.plain_uses_scram;
+}
+
+void Session::watch_user() {
+  watches_user_ = true;
+  broker_.security().watch_user(this, std::string(identity_->user()),
+                                [&loop = connection_->loop(), close = if_open([this] {
+                                                                on_user_deleted();
+                                                              })] { loop.post(close); });
+}
+
+/// Closes at once, because a waiting fetch would otherwise get later records. A user that has
+/// deleted itself gets the response first.
+void Session::on_user_deleted() {
+  if (phase_ == Phase::kClose) return;
+  broker_.log_closed(*connection_,
+                     fmt::format("user '{}' was deleted", logged_name(identity_->user())));
+  phase_ = Phase::kClose;
+  alters_users_ ? connection_->finish() : connection_->close_for_good();
+}
+
 void Session::use_certificate() {
   if (const auto subject = connection_->peer_subject()) {
     const auto user = listener_.principal_rules.map(*subject);
@@ -145,6 +168,10 @@ void Session::use_certificate() {
 bool Session::intercept(Bytes frame, std::uint64_t slot) {
   if (phase_ == Phase::kCertificate) use_certificate();
   if (phase_ == Phase::kClose) return true;
+  if (watches_user_) {
+    const auto request = kafka::read_request(frame);
+    alters_users_ = request && request->header.api_key == kafka::ApiKey::kAlterUserScramCredentials;
+  }
   if (phase_ == Phase::kRequests && !starts_reauthentication(frame)) return !admits_request();
   slot_ = slot;
   return intercept_login(frame);
@@ -241,9 +268,8 @@ void Session::authenticate(Bytes body) {
 }
 
 void Session::evaluate(Bytes token) {
-  const bool needs_state = mechanism_->name != "PLAIN" || listener_.plain_uses_scram;
   // Clients retry after a disconnect, but not after an authentication error.
-  if (needs_state && !broker_.security().ready()) return disconnect(kSecurityNotReady);
+  if (uses_stored_credential() && !broker_.security().ready()) return disconnect(kSecurityNotReady);
   connection_->hold();
   const auto done = if_open([this](const Result<std::string>& response) {
     net::Connection& connection = *connection_;
@@ -264,6 +290,7 @@ void Session::evaluated(const Result<std::string>& token) {
   if (expires_ms_ && exchange_->user() != identity_->user())
     return deny("the user changed during re-authentication");
   set_user(exchange_->user());
+  if (uses_stored_credential()) watch_user();
   const std::int64_t lifetime_ms = mechanism_->reauth_ms;
   const std::int64_t now = connection_->loop().now_ms();
   if (lifetime_ms > 0)

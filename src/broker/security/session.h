@@ -61,6 +61,9 @@ class Session : public std::enable_shared_from_this<Session> {
   void set_deadline();
   void finish_login();
   void set_user(std::string_view user);
+  [[nodiscard]] bool uses_stored_credential() const;
+  void watch_user();
+  void on_user_deleted();
   void use_certificate();
   [[nodiscard]] bool starts_reauthentication(Bytes frame);
   [[nodiscard]] bool admits_request();
@@ -91,6 +94,8 @@ class Session : public std::enable_shared_from_this<Session> {
 
   std::optional<std::int64_t> expires_ms_;  ///< set by a login with a limited lifetime
   std::int64_t next_reauthentication_ms_ = 0;
+  bool watches_user_ = false;  ///< the connection closes when its user is deleted
+  bool alters_users_ = false;  ///< the last request was AlterUserScramCredentials
 };
 
 }  // namespace spool::broker
