@@ -10,11 +10,27 @@ Result<bool> CursorLoader::is_new(const ParsedRecord& parsed) {
   std::optional<Error> bad;
   const auto is_unseen = command_.current().admit(parsed.value.value_or(""), bad);
   if (!is_unseen) return fail(is_unseen.error().at(framer_.place()));
+  if (!*is_unseen && program_ != nullptr)
+    program_->refetched().on_repeat(command_.current().last_input().text);
   if (bad && options_.framing.json_lines &&
       (parsed.value == "{" || parsed.value.value_or("").starts_with('[')))
     bad->hints.emplace_back("for an array or indented JSON, add --input json");
   if (*is_unseen && bad) TRY(bad_records_.reject(*bad));
   return *is_unseen && !bad;
+}
+
+void CursorLoader::on_selected() {
+  command_.current().on_selected();
+  if (program_ != nullptr)
+    program_->refetched().announce(program_->program().input()[0].end,
+                                   command_.current().last_input());
+}
+
+Result<void> CursorLoader::collect_results() {
+  if (program_ == nullptr) return {};
+  TRY(program_->drain());
+  command_.current().take_results(program_->refetched());
+  return {};
 }
 
 Result<bool> CursorLoader::is_new_text(std::string_view text) {
@@ -45,6 +61,7 @@ void CursorLoader::begin_output() {
   begin_input({}, {});
   decoder_ = TextDecoder(options_.decoding(framer_));
   target_.numbers->select(0);
+  if (program_ != nullptr) program_->refetched().begin(command_.current().state().results);
   if (!options_.cursor->paged) return;
   FramingOptions framing = options_.framing;
   framing.csv = framer_.csv();
@@ -90,7 +107,8 @@ Result<void> CursorLoader::run() {
   };
   return command_.load({target_.producer(), waiter_.downstream(), options_.framing,
                         std::bind_front(&CursorLoader::begin_output, this),
-                        std::bind_front(&CursorLoader::parse_output, this), goes_on});
+                        std::bind_front(&CursorLoader::parse_output, this),
+                        std::bind_front(&CursorLoader::collect_results, this), goes_on});
 }
 
 }  // namespace spool

@@ -4,17 +4,20 @@
 /// CursorCommand runs the command, perhaps repeatedly. The outputs may overlap, so this class
 /// parses each output and drops the records that an earlier run has stored.
 
+#include "engine/produce/program_load_sink.h"
 #include "engine/produce/record_loader.h"
 #include "engine/programs/cursor/page_cutter.h"
 
 namespace spool {
 
 /// Serves one attempt, on one thread. It borrows `command`, and also `counted`, which remembers the
-/// bad records that are already reported. Both outlast the attempt.
+/// bad records that are already reported. Both outlast the attempt. `program` is the sink if there
+/// is --jq, and else null.
 class CursorLoader final : public RecordLoader {
  public:
-  CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& counted)
-      : RecordLoader(parts), command_(command), counted_(counted) {}
+  CursorLoader(const Parts& parts, CursorCommand& command, CountedBadRecords& counted,
+               ProgramLoadSink* program)
+      : RecordLoader(parts), command_(command), counted_(counted), program_(program) {}
 
   /// Runs the command as often as the options say, and stores the new records of each run. Call it
   /// once, after LoadSink::start().
@@ -25,17 +28,19 @@ class CursorLoader final : public RecordLoader {
   Result<bool> is_new(const ParsedRecord& parsed) override;
   /// Returns false if the malformed `text` is a repeat, and so needs no dead letter.
   Result<bool> is_new_text(std::string_view text) override;
-  /// Tells the current run that a record has passed the filters.
-  void on_selected() override { command_.current().on_selected(); }
+  /// Tells the current run, and the runner of --jq, that a record has passed the filters.
+  void on_selected() override;
   /// With --paged, stops after the entries that the PageCutter has released.
   Result<bool> parse_records(std::string_view text, bool eof, ParseProgress& progress) override;
   void begin_output();
+  [[nodiscard]] Result<void> collect_results();
   /// Parses and removes the complete records in `text`. The bytes from index `old` on are new, and
   /// are first converted to UTF-8. `eof` says that the run's output ends here.
   [[nodiscard]] Result<void> parse_output(Buffer& text, std::size_t old, bool eof);
 
   CursorCommand& command_;
   CountedBadRecords& counted_;
+  ProgramLoadSink* const program_;
   TextDecoder decoder_;
   std::optional<PageCutter> page_;  ///< It is set with --paged.
   std::int64_t entries_ = 0;        ///< The page's parsed records, including malformed ones.

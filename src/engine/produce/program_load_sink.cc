@@ -41,6 +41,7 @@ Result<void> ProgramLoadSink::start(FileLoader* files) {
                                      std::nullopt,
                                      {&target_.topic(), ResultRoute::Copies::kKeepPartition}};
   ProgramDriver::Job job{hooks_.make_runner_options(), {all}, target_.dead_letters()};
+  if (options_.cursor) job.rules.refetched = refetched_;
   if (options_.piped) {
     // The output of a batch is parsed twice, and this reporter drops repeated messages.
     job.rules.framing.reporter = restarts_.reporter();

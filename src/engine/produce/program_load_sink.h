@@ -16,6 +16,7 @@
 #include "engine/files/file_loader.h"
 #include "engine/produce/load_sink.h"
 #include "engine/produce/result_hooks.h"
+#include "engine/programs/cursor/refetched_results.h"
 
 namespace spool {
 
@@ -92,6 +93,8 @@ class ProgramLoadSink final : public LoadSink {
   [[nodiscard]] std::optional<LineSpan> send_unended(std::string_view text, bool goes_on);
   [[nodiscard]] ProgramDriver& program() const { return program_; }
   [[nodiscard]] InputFile& file() const { return *file_; }
+  /// CursorLoader tells the runner of --jq through this which results are stored already.
+  [[nodiscard]] RefetchedResults& refetched() { return *refetched_; }
 
  private:
   /// Returns the file and number of the next record. `line` is its line number, for messages.
@@ -112,6 +115,7 @@ class ProgramLoadSink final : public LoadSink {
   const EngineContext& engine_;
   const std::size_t line_bytes_max_ = options_.of_input().framing.record_bytes_max;
   ResultHooks hooks_{program_, target_, restart_state_.warned_mid_file, options_, engine_};
+  std::shared_ptr<RefetchedResults> refetched_ = std::make_shared<RefetchedResults>();
   /// The file of the next record.
   std::shared_ptr<InputFile> file_ = std::make_shared<InputFile>();
   /// The file is an archive that spool cannot unpack, such as a zip file. It goes whole to the

@@ -183,7 +183,7 @@ void ResultTransaction::clear() {
 
 /// Returns how many staged records count as processed. A skipped result counts in place of one.
 std::int64_t ResultTransaction::count_processed() const {
-  return std::max<std::int64_t>(staged_records_ - records.added.skipped, 0);
+  return std::max<std::int64_t>(staged_records_ - records.added.skipped, records.added.dropped);
 }
 
 void ResultTransaction::on_commit(std::int64_t took_ms) {

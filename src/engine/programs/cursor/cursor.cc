@@ -41,6 +41,27 @@ bool take_word(std::string_view& note, std::string& out) {
   return true;
 }
 
+/// The note has each record's text, the number of its results, and those.
+bool parse_results_note(std::string_view note, SavedResults& out) {
+  if (note == "many") out.reset();
+  while (out && !note.empty()) {
+    RecordResults& record = out->emplace_back();
+    std::size_t count = 0;
+    if (!number(take_field(note), record.text) || !number(take_field(note), count)) return false;
+    for (; count > 0; --count)
+      if (!number(take_field(note), record.results.emplace_back())) return false;
+  }
+  return true;
+}
+
+std::string results_note(const std::vector<RecordResults>& records) {
+  std::string out = "results";
+  for (const auto& [text, results] : records)
+    out += fmt::format(" {} {}{}{}", text, results.size(), results.empty() ? "" : " ",
+                       fmt::join(results, " "));
+  return out;
+}
+
 bool parse_cursor_note(std::string_view note, SavedCursor& out) {
   if (note.starts_with(kResendNote)) {
     out = {out.path};
@@ -50,6 +71,8 @@ bool parse_cursor_note(std::string_view note, SavedCursor& out) {
   if (kind == kCursorNote)
     return take_word(note, out.path) && take_word(note, out.value) && take_word(note, out.first) &&
            number(note, out.longest);
+  if (kind == "results") return parse_results_note(note, out.results);
+  if (kind == "tied-page") return out.accepts_tied_page = true;
   if (note == "many") out.ties.reset();
   while (out.ties && !note.empty())
     if (!number(take_field(note), out.ties->emplace_back())) return false;
@@ -118,6 +141,9 @@ InputProgress::Notes SavedCursor::notes() const {
                                        quoted_word(value), quoted_word(first), longest)};
   if (!ties) out.push_back("ties many");
   if (ties && !ties->empty()) out.push_back(fmt::format("ties {}", fmt::join(*ties, " ")));
+  if (!results) out.push_back("results many");
+  if (results && !results->empty()) out.push_back(results_note(*results));
+  if (accepts_tied_page) out.push_back("tied-page");
   return out;
 }
 
@@ -187,17 +213,28 @@ Result<void> CursorRun::advance(bool is_number) {
   current_.value = next_value_;
   if (!current_.ties) current_.ties.emplace();
   current_.ties->clear();
+  current_.results.emplace();
+  current_.accepts_tied_page = false;
   return {};
 }
 
 Result<bool> CursorRun::admit_unparsed(std::string_view text) {
-  if (!saved_.ties && !has_moved())
+  return admit_text(text, /*has_value=*/false, has_moved());
+}
+
+Result<bool> CursorRun::admit_text(std::string_view text, bool has_value, bool follows_move) {
+  const auto too_many = [&](Hints hints) {
     return refusal(
         fmt::format(
             "more than 100,000 records were stored at {}, so spool cannot tell which are new",
             in_quotes(saved_.value)),
+        std::move(hints));
+  };
+  if (!saved_.ties && !has_moved())
+    return too_many(
         {"make the command print only later values, with > instead of >=", kUniqueHint});
   const std::uint64_t hash = XXH3_64bits(text.data(), text.size());
+  last_input_ = {hash, has_value, follows_move, moves_};
   if (!unrepeated_ties_.empty() && unrepeated_ties_.extract(hash)) {
     // A page's records precede its token, so those just admitted were already stored with it.
     if (selected_valueless_ && records_with_value_ > 0 && hash == saved_.ties->front())
@@ -207,6 +244,8 @@ Result<bool> CursorRun::admit_unparsed(std::string_view text) {
     ++known_records_;
     return false;
   }
+  if (!saved_.results && !follows_move)
+    return too_many({"make the pages smaller, and choose where to go on with --set-cursor VALUE"});
   ++new_records_;
   if (current_.ties && current_.ties->size() >= kTiesMax) current_.ties.reset();
   if (current_.ties) current_.ties->push_back(hash);
@@ -224,12 +263,18 @@ Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) 
   const bool stays = next_value_ == current_.value;
   const bool is_tie = stays && (!current_.ties || !current_.ties->empty());
   if (records_with_value_++ == 0) repeats_value_ = stays;
+  const bool follows_move = has_moved();
   if (!stays) TRY(advance(**is_number));
   if (moves_ > (repeats_value_ ? 0 : 1))
     current_.longest = std::max(current_.longest, records_with_value_);
-  TRY_ASSIGN(const bool is_new, admit_unparsed(json));
+  TRY_ASSIGN(const bool is_new, admit_text(json, /*has_value=*/true, follows_move));
   shares_value_ = shares_value_ || (is_new && is_tie);
   return is_new;
+}
+
+void CursorRun::take_results(const RefetchedResults& results) {
+  current_.results = results.state(moves_);
+  if (current_.ties && !has_moved()) results.forget_replaced(*current_.ties);
 }
 
 void CursorRun::on_cut(const CursorRun& page) {
@@ -245,6 +290,22 @@ Result<void> CursorRun::check(bool has_ended) const {
   if (has_bad_) return refusal("no record that could be read has that field", {kUnreadableHint});
   return refusal("no record of the command has that field",
                  {"make the command print it; where a record has no value, it can be null"});
+}
+
+Result<void> CursorRun::check_page(bool accepts, const Reporter& reporter) {
+  const bool has_one_value = !is_cut_ && moves_ == (repeats_value_ ? 0 : 1);
+  const bool is_full =
+      records_with_value_ >= kStalledPageMin && records_with_value_ == saved_.longest;
+  if (!has_one_value || !is_full || (current_.accepts_tied_page && new_records_ == 0)) return {};
+  const std::string what = fmt::format(
+      "all {} records of a full page are at {}, so others with that value may be missed",
+      records_with_value_, in_quotes(current_.value));
+  if (!accepts)
+    return refusal(what, {"make the pages larger", kUniqueHint,
+                          "or run once with --skip-doubtful to accept the page"});
+  current_.accepts_tied_page = true;
+  reporter.warning(fmt::format("--cursor-from {}: {}", saved_.path, what));
+  return {};
 }
 
 void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged, bool follows_cut) {

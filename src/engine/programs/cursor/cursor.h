@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "backend/resume/resume_file.h"
+#include "engine/programs/cursor/refetched_results.h"
 #include "format/jq/json_query.h"
 #include "format/values.h"
 
@@ -34,6 +35,10 @@ struct SavedCursor {
   std::int64_t longest = 0;
   /// The hashes of the ties, in the order of the records, or nullopt if there were over 100,000.
   std::optional<std::vector<std::uint64_t>> ties = std::vector<std::uint64_t>();
+  /// The results of --jq for the ties that have no value, and so are fetched again.
+  SavedResults results = std::vector<RecordResults>();
+  /// --skip-doubtful has accepted a full page of this value.
+  bool accepts_tied_page = false;
 
   /// Reads the notes of `file`. Fails with Errc::kConflict if they are those of another kind of
   /// job.
@@ -60,11 +65,16 @@ class CursorRun {
   ///   order);
   /// - the cursor moves back to SavedCursor::value or SavedCursor::first;
   /// - no environment variable can hold the value; or
-  /// - the saved ties were too many to keep, and this record comes before the cursor has moved.
+  /// - the saved ties were too many to keep, and this record comes before the cursor has moved; or
+  /// - the saved results were too many to keep, and this record is new and may repeat some.
   [[nodiscard]] Result<bool> admit(std::string_view json, std::optional<Error>& bad);
   /// Works like admit() for malformed text, which cannot move the cursor but is a tie like any
   /// record.
   [[nodiscard]] Result<bool> admit_unparsed(std::string_view text);
+  /// Describes the last admitted record.
+  [[nodiscard]] const RefetchedResults::Input& last_input() const { return last_input_; }
+  /// Takes the results to save with the cursor, once --jq has processed all admitted records.
+  void take_results(const RefetchedResults& results);
   /// Notes that the last admitted record has passed the filters. admit() needs this to detect a
   /// repeated page whose cursor value comes only after its records.
   void on_selected() { selected_valueless_ = selected_valueless_ || records_with_value_ == 0; }
@@ -79,6 +89,10 @@ class CursorRun {
   /// says that the run's output is complete. If an earlier run has moved the cursor, PATH is known
   /// to work, so the check passes until `has_ended` is true.
   [[nodiscard]] Result<void> check(bool has_ended) const;
+  /// For a whole page of --paged: fails if it seems full and has only one value, since the command
+  /// can then neither reach the other records of that value, nor get past it without skipping them.
+  /// With `accepts`, it warns instead.
+  [[nodiscard]] Result<void> check_page(bool accepts, const Reporter& reporter);
   /// Warns if:
   /// - records share values, but the command did not print the saved ties again, so it may skip
   ///   records (the resume `file` remembers this warning, so that a job gets it once);
@@ -107,6 +121,7 @@ class CursorRun {
   [[nodiscard]] std::int64_t records() const { return new_records_ + known_records_; }
 
  private:
+  [[nodiscard]] Result<bool> admit_text(std::string_view text, bool has_value, bool follows_move);
   [[nodiscard]] bool goes_back(bool is_number);
   void check_for_fall();
   [[nodiscard]] Result<void> advance(bool is_number);
@@ -125,6 +140,7 @@ class CursorRun {
   std::string fall_;         ///< The run's first fall of a text value, as "from A to B".
   bool has_tokens_ = false;  ///< Some value has no order, so a fall means nothing.
   std::string next_value_;   ///< The value of the record that is being admitted.
+  RefetchedResults::Input last_input_;
   std::int64_t new_records_ = 0;
   std::int64_t known_records_ = 0;       ///< The repeated ties, which were dropped.
   std::int64_t records_with_value_ = 0;  ///< It includes the repeated ties.

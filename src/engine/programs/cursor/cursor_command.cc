@@ -96,8 +96,12 @@ void CursorCommand::end_process() {
 Result<bool> CursorCommand::commit(const Sink& sink, bool has_ended) {
   ResumeFile& file = *sink.producer.resume_file();
   TRY(run_->check(has_ended));
+  const bool had_accepted = run_->state().accepts_tied_page;
+  if (has_ended && options_.paged)
+    TRY(run_->check_page(file.options.skip_doubtful && !has_caught_up_, engine_.reporter));
   run_->warn_before_commit(file, has_ended, options_.paged, follows_cut_);
-  if (run_->new_records() > committed_) {
+  if (run_->new_records() > committed_ || run_->state().accepts_tied_page != had_accepted) {
+    TRY(sink.collect_results());
     file.input().notes = run_->state().notes();
     TRY(sink.downstream.checkpoint(file.input(), Producer::Save::kNow));
     engine_.reporter.detail("committed the cursor " + in_quotes(run_->state().value));
@@ -209,6 +213,7 @@ Result<void> CursorCommand::repeat(const Sink& sink) {
     } else if (!options_.follow) {
       break;
     } else {
+      has_caught_up_ = true;
       on_caught_up(options_.program);
     }
     for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)

@@ -61,6 +61,9 @@ class CursorCommand {
     /// Sends the complete records in the buffer, and removes them. The first `old` bytes of the
     /// buffer were there in the previous call. `eof` says that no more output follows.
     std::function<Result<void>(Buffer&, std::size_t old, bool eof)> parse;
+    /// This is called before each commit that has new records, and passes the results of --jq to
+    /// current().take_results().
+    std::function<Result<void>()> collect_results;
     /// This is called after each commit, and after a run without new records. False ends the
     /// attempt.
     std::function<bool()> goes_on;
@@ -108,7 +111,8 @@ class CursorCommand {
   Buffer text_;                 ///< The output that is not parsed yet.
   std::int64_t last_new_record_ms_ = steady_ms();  ///< --timeout counts from here.
   bool timed_out_ = false;
-  bool follows_cut_ = false;  ///< The saved cursor is from a page that --paged has cut.
+  bool has_caught_up_ = false;  ///< From then on, --skip-doubtful accepts no further page.
+  bool follows_cut_ = false;    ///< The saved cursor is from a page that --paged has cut.
 };
 
 }  // namespace spool
