@@ -9,7 +9,7 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import PATIENCE, Server, equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 MARCH = int(datetime(2026, 3, 1, tzinfo=UTC).timestamp())
 HOUR = 3600
@@ -34,7 +34,7 @@ def test_spellings(root):
 
 def test_times_select_and_positions_do_not(root):
     start, end = f"@{MARCH + 10}", f"@{MARCH + 20}"
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         load(run, "t", [5, 12, 7, 25, 15, 30])
         for command in "consume t", "replay t --speed max":
             for options, want in ((f"--from {start} --until {end}", "12 15"), (f"--during {start}..{end}", "12 15"),
@@ -66,7 +66,7 @@ def jobs(name):
 
 def test_a_job_belongs_to_its_period(root):
     period = f"--from @{MARCH + 2} --until @{MARCH + 4}"
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         for seconds, want in ((1, 2, 900, 0), ["2"]), ((901, 3), ["3"]):
             load(run, "t", seconds)
             for job, records in jobs("day"):
@@ -91,7 +91,7 @@ def test_a_job_belongs_to_its_period(root):
 
 
 def test_a_single_time_skips_nothing_for_a_job(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         verbatim = "replay t --verbatim --to-dir copy"
         load(run, "t", [1, 20, 2])
         for job, records in jobs("pauses"):
@@ -133,7 +133,7 @@ def test_the_saved_forms_of_a_period(root):
 
 
 def test_following(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         load(run, "t", [1, 20, 2, 30])
         equal(run(f"consume t -f --from @{MARCH + 10} -c 3"), ["20", "2", "30"])
         equal(run(f"consume t -f --until @{MARCH + 25}"), ["1", "20", "2"])

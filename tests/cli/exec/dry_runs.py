@@ -11,7 +11,7 @@ import time
 import search_path  # noqa: F401
 from harness import Server, equal, eventually, main
 from schema_registry import Registry
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 START_MS = int(time.time()) * 1000
@@ -70,7 +70,7 @@ def shapes(rand):
 
 def test_produce(root):
     rand = random.Random(SEED)
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         assert compare(run, "first", "produce @", text="a\n\nb")  # without a broker, there is no directory yet
         resumed = "'@/*' --resume @.state"
         for n, source in enumerate(2 * [
@@ -97,7 +97,7 @@ def test_a_bad_record_in_a_transaction(root):
 
 def test_consume_and_replay(root):
     rand = random.Random(SEED)
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         lines = (events(rand) + "\n" + events(rand)).splitlines()
         run("produce in -K: -H h=1 -Z", text="".join(f"k:{line}\n" for line in lines))
         jobs = ["consume in -g @ --to @", "replay in --speed max --to-topic @",
@@ -125,7 +125,7 @@ def test_a_replay_creates_no_directory_and_copies_no_groups(root):
 
 def test_schemas(root):
     rand = random.Random(SEED)
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run.append("r.avsc", SCHEMA)
         run.append("r.proto", 'syntax = "proto3"; message R { int32 n = 1; string user = 2; int64 at = 3; }')
         avro, proto = "--value-schema r.avsc", "--value-schema r.proto:R"
@@ -149,7 +149,7 @@ def test_schemas(root):
 
 
 def test_a_running_job_is_neither_awaited_nor_fenced(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run("topics create in c r")
         run.append("file", "a\n")
         jobs = {"produce in file --resume p.state": 1, "consume in -g g --to c": 0,

@@ -5,11 +5,11 @@ import json
 
 import search_path  # noqa: F401
 from harness import equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 
 def test_samples(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run.append("a.json", "".join(f'{{"id":{n}}}\n' for n in range(1, 7)))
         run("produce in a.json")
         stage = "consume in -g g --to out"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import Server, equal, eventually, main
-from shell import Shell
+from shell import Shell, each_backend
 
 RECIPES = Path(__file__).resolve().parents[3] / "man/spool-pipelines.7.md"
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
@@ -76,7 +76,7 @@ def test_binary_parts_and_schemas(root):
 
 
 def test_targets(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run("produce in -K: -Z -H h=1", text='1:"a"\n2:"b"\n3:\n4:null\n5:"in"\n')
         run("consume in -g g -J --to a --to b --to rest --jq '{topic: ., value: 1}'")
         equal(run.said, "")
@@ -86,7 +86,7 @@ def test_targets(root):
 
 def test_the_routing_recipe_is_exact_through_kills(root):
     rand = random.Random(SEED)
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         # A static member replaces the killed one at once.
         job = recipe("route") + (" -X group.instance.id=one" if "-b" in run.where else "")
         run("topics create orders high low -p 2")
@@ -115,7 +115,7 @@ def test_the_routing_recipe_is_exact_through_kills(root):
 
 def test_the_debezium_recipe_keeps_a_table(root):
     rand = random.Random(SEED)
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         table, lines = {}, []
         for n in range(200):
             key = rand.randrange(20)

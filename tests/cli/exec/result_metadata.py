@@ -5,14 +5,14 @@ import time
 
 import search_path  # noqa: F401
 from harness import Server, equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 DAY_MS = 86_400_000
 
 
 def test_a_result_keeps_its_time_unless_the_target_would_delete_it(root):
     old = int(time.time() * 1000) - 3 * DAY_MS
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run(f"produce in -k k -H h=v --timestamp @{old}", text="one\n")
         run(f"produce in --timestamp @{old}", text="two\nthree\n")
         for n, (job, config, keeps) in enumerate([
@@ -73,7 +73,7 @@ def test_replay_keeps_all_results_of_a_compacted_topic(root):
 
 
 def test_a_run_that_commits_stops_at_an_untested_record(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run("produce in", text='{"n":1}\noops\n{"n":3}\n')
         run("produce blank", text="\n \t\n1\n")
         equal((run("consume blank -g blank --where '. > 0'"), run.said), (["1"], ""))

@@ -9,7 +9,7 @@ from pathlib import Path
 import search_path  # noqa: F401
 from checksums import crc32c
 from harness import SPOOL, equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 DAY = 86400
 
@@ -48,7 +48,7 @@ def deleted(run, group, then=""):
 
 def test_a_deletion_removes_the_files_of_old_deletions(root):
     os.environ["XDG_STATE_HOME"] = f"{root}/True/state"
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         run("produce t", text="0\n1\n2\n")
         groups = {"old": deleted(run, "old"), "recent": deleted(run, "recent"),
                   "back": deleted(run, "back", "consume t -g back -c 1"),

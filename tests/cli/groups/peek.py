@@ -7,12 +7,12 @@ import random
 
 import search_path  # noqa: F401
 from harness import equal, eventually, main, on_terminal
-from shell import Shell
+from shell import Shell, each_backend
 
 
 def test_a_peek_prints_the_unread_records(root):
     rand = random.Random(int(os.environ.get("SPOOL_SEED", "1")))
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run(r"produce t --partitions 3 -F '%p %T %v\n' --config-topic retention.ms=-1",
             text="".join(f"{n % 3} {1767225600000 + n} {n}\n" for n in range(30)))
         for group in "abc":
@@ -65,7 +65,7 @@ def test_notices_on_a_terminal(root):
 
 
 def test_a_peek_selects_a_time_range_among_the_unread_records(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run(r"produce t -F '%T %v\n' --config-topic retention.ms=-1",
             text="".join(f"{1767225600000 + n * 1000} {n}\n" for n in range(10)))
         for offset, selected in (1, ["3", "4", "5"]), (5, ["5"]), (8, []):
@@ -74,7 +74,7 @@ def test_a_peek_selects_a_time_range_among_the_unread_records(root):
 
 
 def test_a_peek_at_the_wrong_group_says_so_in_a_script(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         for topic in "tu":
             run(f"produce {topic} --value x")
         run("consume t -g g")

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta, timezone
 
 import search_path  # noqa: F401
 from harness import equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 os.environ["TZ"] = "CET-1CEST,M3.5.0,M10.5.0/3"
@@ -60,7 +60,7 @@ def test_years_zones_and_mistakes(root):
 def test_lines_inherit_across_runs_and_rotations(root):
     """Each line names the time that it must get, however the logs are cut into runs."""
     rng = random.Random(SEED)
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         for n, more in enumerate(("", "--grep at", "--stream --exec cat", "--pipe cat", "--exec cat --batch 3")):
             last, written = {}, []
             for turn in range(5):

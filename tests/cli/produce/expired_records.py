@@ -7,7 +7,7 @@ import time
 
 import search_path  # noqa: F401
 from harness import Server, equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 WEEK = "-c retention.ms=7d"
 BROKER_WEEK = ("-c", "log.retention.hours=168")
@@ -32,7 +32,7 @@ def refused(run, line, text=""):
 
 
 def test_produce(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         run(f"topics create t {WEEK}")
         run.append("in", aged(30))
         for way in ("-J", "-J --resume s1", "-J --transaction", "-J --exec cat", "--timestamp-from .timestamp",
@@ -50,7 +50,7 @@ def test_produce(root):
 
 
 def test_a_young_record_protects_its_partition(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         run(f"topics create t -p 3 {WEEK}")
         run("produce t -J", text=aged(1, 30, partition=0) + aged(6, 30, partition=1))
         run("produce t -J", text=aged(40, partition=0) + aged(40, partition=1))
@@ -84,7 +84,7 @@ def test_the_current_time_suits_any_value(root):
 
 
 def test_stages_and_copies(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         run("topics create forever -c retention.ms=-1")
         run(f"topics create short {WEEK}")
         for source in "forever", "short":

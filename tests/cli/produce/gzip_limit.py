@@ -5,7 +5,7 @@ import random
 
 import search_path  # noqa: F401
 from harness import equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 RECORD = " ".join(random.Random(1).choices(["offset", "log", "segment", "epoch", "record", "12345"], k=30000))
 LINES = ["before", RECORD, "after"]
@@ -40,7 +40,7 @@ def test_each_writer_falls_back_to_level_6(root):
     jobs = ["produce {t} in", "produce {t} in --resume {t}.state", "produce {t} in --transaction",
             "produce {t} in --resume {t}.state --pipe cat", "replay in --speed max --to-topic {t}",
             "replay in --speed max --to-topic {t} --resume {t}.state", "consume in -g {t} --to {t}"]
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         limit = prepare(run)
         run("produce in in -z none")
         for n, job in enumerate(jobs):
@@ -76,7 +76,7 @@ def test_the_topic_can_keep_level_6(root):
 
 
 def test_a_record_too_large_at_level_6_is_refused(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run(f"topics create t -c max.message.bytes={prepare(run) - 600}")
         run("produce t -z gzip", 5, text=RECORD)
         assert "max.message.bytes" in run.said, run.said
