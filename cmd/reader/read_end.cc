@@ -86,11 +86,18 @@ int read_status(const ConsumeOptions& options, const EngineContext& engine, bool
     report_damages(damages, false);
     return status::kDamaged;
   }
-  if (saves_position && !options.follow && engine.counters->was_overtaken()) {
+  if (saves_position && engine.counters->was_overtaken()) {
     console().report(
         {Level::kError,
          "records were deleted before this job read them; the next run goes on as usual",
-         {"run the job more often, or raise the topic's retention"}});
+         {options.follow ? "raise the topic's retention"
+                         : "run the job more often, or raise the topic's retention"}});
+    return status::kFailure;
+  }
+  // A look at a group's records would find its gap in every run, so the group's own run fails.
+  const bool only_looks = options.group.name || options.group.peeked || options.group.offsets_file;
+  if (!only_looks && engine.counters->was_overtaken()) {
+    console().error("records were deleted before this command read them");
     return status::kFailure;
   }
   if (timed_out) {

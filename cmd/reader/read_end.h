@@ -30,7 +30,8 @@ void report_damages(std::int64_t damages, bool and_more);
 
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
 /// ends the process, then damage, lost records, --timeout and --fail-empty have their status. Lost
-/// records fail only a run that `saves_position`, whose next run will not find them again.
+/// records do not fail a run that reads from a saved position without `saves_position`, because
+/// every such run would find them again.
 [[nodiscard]] int read_status(const ConsumeOptions& options, const EngineContext& engine,
                               bool saves_position, std::int64_t damages, bool timed_out,
                               std::int64_t records, std::string_view awaited = "record");

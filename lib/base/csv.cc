@@ -37,6 +37,7 @@ CsvScanner::CsvScanner(std::string_view separators, std::size_t cells_max, bool 
 std::size_t CsvScanner::scan(std::string_view text) {
   cells_.clear();
   problem_.clear();
+  pads_ = 0;
   std::size_t at = 0;
   const auto note = [&](std::string_view what) {
     if (problem_.empty()) problem_ = what;
@@ -71,6 +72,10 @@ std::size_t CsvScanner::scan(std::string_view text) {
     }
     const bool last = at == text.size() || text[at] == '\n' || text[at] == '\r';
     if (!last) cell.separator = blanks_separate ? ' ' : text[at++];
+    if (padded_ && !last && text.substr(at).starts_with(' ')) {
+      ++at;
+      ++pads_;
+    }
     if (cells_.size() < cells_max_)
       cells_.push_back(cell);
     else if (problem_.empty())

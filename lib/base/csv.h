@@ -29,6 +29,12 @@ class CsvScanner {
   /// separator of ' ' means any run of blanks.
   CsvScanner(std::string_view separators, std::size_t cells_max, bool trim = false);
 
+  /// Makes one space after a separator a part of that separator, as in `a, b`.
+  void set_padded(bool padded) { padded_ = padded; }
+  /// Returns whether the last row had several cells, and set_padded() found a space before each but
+  /// the first.
+  [[nodiscard]] bool is_all_padded() const { return pads_ > 0 && pads_ + 1 == cells_.size(); }
+
   /// Returns the position of the first CR or LF outside quotes, or the size of `text`.
   [[nodiscard]] std::size_t scan(std::string_view text);
   /// These borrow from the text of the last scan().
@@ -41,6 +47,8 @@ class CsvScanner {
   std::array<bool, 256> ends_cell_{};
   std::size_t cells_max_;
   std::string_view blanks_;  ///< to drop around cells
+  bool padded_ = false;
+  std::size_t pads_ = 0;  ///< the separators of the last row that had a space
   std::vector<CsvCell> cells_;
   std::string problem_;
 };

@@ -137,6 +137,12 @@ Result<void> RecordCounters::skip_file(Diagnostic what, Hints remedy) {
   return {};
 }
 
+Result<void> RecordCounters::lose_file(Diagnostic what) {
+  TRY(skip_file(std::move(what)));
+  files_lost_.add(1);
+  return {};
+}
+
 void RecordCounters::report_or_tally(Cause cause, std::int64_t records, std::string message,
                                      Hints hints, bool at_once) {
   const std::lock_guard guard(mutex_);
@@ -175,6 +181,7 @@ RecordCounters::Totals RecordCounters::totals() const {
   t.dead_lettered = dead_lettered_.get();
   t.lost = lost_.get() + stored_lost_.get();
   t.files_skipped = files_.get();
+  t.files_lost = files_lost_.get();
   t.read = copied + t.processed + t.filtered + t.skipped + t.dead_lettered;
   t.pending = counted_read_.get() - t.read;
   return t;

@@ -59,7 +59,8 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
     std::int64_t lost = 0;  ///< The offsets that vanished from a source or a target.
     std::int64_t pending = 0;
     std::int64_t files_skipped = 0;
-    std::int64_t dropped = 0;  ///< The part of `filtered` for which --jq has stored no result.
+    std::int64_t files_lost = 0;  ///< The part of `files_skipped` that no later run will load.
+    std::int64_t dropped = 0;     ///< The part of `filtered` for which --jq has stored no result.
   };
 
   struct Options {
@@ -118,7 +119,7 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
     report_or_tally(Cause::kDeadLetter, 1, std::move(what.text), std::move(what.hints), false);
   }
 
-  // Under --strict, the next four functions count nothing and return an error that ends the
+  // Under --strict, the next five functions count nothing and return an error that ends the
   // command.
 
   /// Completes a record as skipped, and reports it. `why` must name the record's position.
@@ -136,6 +137,9 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   /// Counts and reports an input file that is skipped entirely, or with an unknown number of its
   /// records. `remedy` replaces the usual hint of the error under --strict.
   [[nodiscard]] Result<void> skip_file(Diagnostic what, Hints remedy = {});
+  /// Works as skip_file() for a file whose text is known to be lost, which fails the run at its
+  /// end.
+  [[nodiscard]] Result<void> lose_file(Diagnostic what);
 
   [[nodiscard]] Totals totals() const;
   /// Remembers ConsumerOptions::on_overtaken, for the exit status.
@@ -178,7 +182,7 @@ class RecordCounters : public std::enable_shared_from_this<RecordCounters> {
   std::mutex status_mutex_;             ///< It is held while `print_status_` changes or runs.
   std::function<void()> print_status_;
   Counter counted_read_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_,
-      files_, dropped_;
+      files_, files_lost_, dropped_;
   std::map<std::string, std::pair<Offset, Offset>> last_losses_;  ///< Each partition's last gap.
   std::mutex mutex_;                                              ///< Guards `tallies_`.
   std::array<Tally, static_cast<std::size_t>(Cause::kLost) + 1> tallies_;

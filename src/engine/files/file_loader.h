@@ -177,9 +177,12 @@ class FileLoader {
   void sync_source(TrackedFile& file);
   /// Returns whether the file's writer has finished, and advises the user if that is a guess.
   [[nodiscard]] SettleStatus settle_status(const TrackedFile& file, const OpenFile& open);
-  /// Returns whether the files are tables without FileOptions::settle_ms. A last row without a
-  /// newline then ends once its file has no writer, and has not changed for kRecordIdleMs.
-  [[nodiscard]] bool ends_rows_by_age() const { return reads_tables_ && !options_.settle_ms; }
+  /// Returns whether the files are tables or JSON lines without FileOptions::settle_ms. A last row
+  /// or whole object without a newline then ends once its file has no writer, and has not changed
+  /// for kRecordIdleMs.
+  [[nodiscard]] bool ends_rows_by_age() const {
+    return (reads_tables_ || options_.parses_json_lines) && !options_.settle_ms;
+  }
   /// Without -f, waits until the file's last change is kRecordIdleMs ago. Returns false if the load
   /// must stop.
   [[nodiscard]] bool wait_until_idle(const TrackedFile& file);
@@ -196,6 +199,13 @@ class FileLoader {
   [[nodiscard]] std::optional<std::string> find_refused_file();
   [[nodiscard]] Result<void> release_if_due(TrackedFile& file);
   [[nodiscard]] Result<void> remove_blocked_logs(std::vector<TrackedFile*>& files);
+  /// Fails if the job has stored nothing yet, and one of the files begins with indented JSON.
+  [[nodiscard]] Result<void> refuse_indented_files(const std::vector<TrackedFile*>& files);
+  /// Reports each TrackedFile::resaved. Fails if that is the job's only file. It is defined in
+  /// resaved_files.cc, as is the next.
+  [[nodiscard]] Result<void> refuse_resaved_files();
+  /// Returns at least the number of the file's stored records, and usually just that.
+  [[nodiscard]] std::int64_t count_stored_rows(const TrackedFile& file);
   /// Returns the error for a file that spool cannot decompress, or nullopt if --pipe gets it whole.
   [[nodiscard]] std::optional<Error> archive_refusal(const TrackedFile& file,
                                                      std::string_view format) const;
@@ -327,6 +337,7 @@ class FileLoader {
   bool fingerprinted_late_ = false;
   int late_scans_ = 0;          ///< It counts the consecutive scans for that reason.
   bool dirty_ = false;          ///< Something has changed since the last checkpoint.
+  bool is_new_job_ = true;      ///< No run is known to have stored text.
   bool unsaved_start_ = false;  ///< A checkpoint must precede the next record.
   // The next three are times on the steady clock.
   std::int64_t checkpointed_ms_ = 0;

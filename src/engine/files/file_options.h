@@ -36,6 +36,11 @@ struct FileOptions {
   bool follow = false;         ///< --follow (-f) is given.
   /// How the text is split into records.
   FramingOptions framing;
+  /// An option parses each line as JSON, so a last line that is a whole object needs no newline.
+  bool parses_json_lines = false;
+  /// Each line of the input becomes a record, although no option asks for that. A new job then
+  /// refuses a file that begins with indented JSON.
+  bool assumes_lines = false;
   std::optional<double> rate;  ///< --rate allows this many records a second.
   /// --pipe is given. All new text of a file then goes to one run of the --pipe command, so the
   /// loader reads it without a break.

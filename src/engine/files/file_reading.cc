@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "engine/files/file_loader.h"
 #include "engine/files/input.h"
+#include "format/json_check.h"
 
 namespace spool {
 namespace {
@@ -40,6 +41,21 @@ bool splits_record(const FramingOptions& framing, std::string_view stored, std::
     return framing.mode == Mode::kFormat && framing.format.ends_with("\\n") &&
            !stored.ends_with('\n');
   return !stored.ends_with(framing.delimiter) && !next.starts_with(framing.delimiter);
+}
+
+/// Returns whether the value of `line` is a whole JSON object, which more text could only spoil.
+bool is_whole_object(const FramingOptions& framing, std::string_view line) {
+  if (const auto& d = framing.key_delimiter; d && line.find(*d) != line.npos)
+    line.remove_prefix(line.find(*d) + d->size());
+  if (line.starts_with(kUtf8Bom)) line.remove_prefix(kUtf8Bom.size());
+  line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
+  return line.starts_with('{') && !json_error_position(line);
+}
+
+/// Returns the size of the LF or CRLF at the start of `text`.
+std::size_t leading_newline_bytes(std::string_view text) {
+  if (text.starts_with("\r\n")) return 2;
+  return text.starts_with('\n') ? 1 : 0;
 }
 
 }  // namespace
@@ -116,6 +132,7 @@ void FileLoader::advance(Reading& r, const TextParser::ParseProgress& parsed) {
   consume(buffer_.text().substr(0, parsed.boundary));
   if (parsed.position) {
     touch(f);
+    if (f.stored != r.consumed) f.hold = TrackedFile::Hold::kNone;
     f.stored = r.consumed;
     f.tail = TextChecksum::of(r.recent);
     f.parser_position = *parsed.position;
@@ -177,6 +194,7 @@ Result<FileLoader::Next> FileLoader::await_compressed_rest(Reading& r, const Err
                                                f.last_change.until_idle(kArrivingMs) > 0);
   if (!arriving && !options_.follow) return fail(truncated);
   f.progress = Progress::kHeldBack;
+  f.hold = arriving ? TrackedFile::Hold::kUnsettled : TrackedFile::Hold::kNone;
   dirty_ = true;
   if (!arriving) {
     report_once(f, "truncated",
@@ -198,7 +216,8 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   if (in_atomic_load() && !r.open.version().value_or(f.version).has_same_text(f.version))
     return changed_since_scan(f);
   if (const auto ended = r.text.end(); !ended) return await_compressed_rest(r, ended.error());
-  const bool has_unended_row = ends_rows_by_age() && has_tail(r) && !f.gone();
+  const bool has_unended_row = ends_rows_by_age() && has_tail(r) && !f.gone() &&
+                               (reads_tables_ || is_whole_object(options_.framing, buffer_.text()));
   const TextEnding end{
       .follow = options_.follow,
       .settles = options_.settle_ms || has_unended_row,
@@ -215,7 +234,7 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   TextState state = decide_text_state(end, finish && finish->finished());
   if (state == TextState::kAbandoned) {
     f.open.reset();
-    TRY(tracker_.report_lost_text(
+    TRY(tracker_.report_skipped_text(
         fmt::format("'{}' was deleted before it was finished; the unfinished {}-byte record at its "
                     "end is not loaded",
                     f.path, r.text.position() - f.stored.bytes)));
@@ -288,6 +307,7 @@ Result<FileLoader::Next> FileLoader::update_progress(Reading& r, TextState state
                        f.path),
            {"a sender that retries, or a sync that keeps its source, delivers files again"}});
     if (!f.all_stored()) f.progress = Progress::kStored;
+    f.hold = TrackedFile::Hold::kNone;
     if (f.gone() && f.open && options_.settle_ms && tracker_.is_closed(f, r.open)) f.open.reset();
   } else {
     hold_back(r, finish, ends_by_pause);
@@ -299,6 +319,7 @@ void FileLoader::hold_back(Reading& r, const std::optional<SettleStatus>& finish
                            bool ends_by_pause) {
   TrackedFile& f = r.file;
   f.progress = Progress::kHeldBack;
+  f.hold = finish ? TrackedFile::Hold::kUnsettled : TrackedFile::Hold::kUnfinishedLine;
   // With -f, a writer gets a moment to finish its line before anything is reported.
   const std::int64_t idle_in_ms = f.last_change.until_idle(kRecordIdleMs);
   if (options_.follow && f.rotated())
@@ -447,6 +468,12 @@ Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
       const std::size_t zeros = std::min(buffer_.text().find_first_not_of('\0'), buffer_.size());
       advance(r, {.used = zeros, .boundary = zeros, .position = framer_.mark()});
       in_hole = buffer_.empty();
+    }
+    // A newline that comes late belongs to the stored line, and is no empty one.
+    if (const std::size_t newline = leading_newline_bytes(buffer_.text());
+        was_ended && newline > 0 && options_.parses_json_lines && !r.recent.ends_with('\n')) {
+      advance(r, {.used = newline, .boundary = newline, .position = framer_.mark()});
+      was_ended = false;
     }
     if (std::exchange(was_ended, false) && purpose != TextParser::Purpose::kArchive &&
         splits_record(options_.framing, r.recent, buffer_.text())) {

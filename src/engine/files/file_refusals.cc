@@ -1,4 +1,5 @@
-/// The files that FileLoader leaves unloaded: logs on which the program has failed, and archives.
+/// The files that FileLoader leaves unloaded: logs on which the program has failed, archives, and
+/// indented JSON.
 
 #include <algorithm>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "base/shell_words.h"
 #include "engine/files/file_loader.h"
 #include "engine/files/rotation_rules.h"
+#include "format/indented_json.h"
 
 namespace spool {
 namespace {
@@ -54,7 +56,8 @@ bool FileLoader::is_blocked(const TrackedFile& file) const {
 
 std::optional<std::string> FileLoader::find_refused_file() {
   for (const TrackedFile& f : tracker_.files())
-    if (f.in_scope() && !f.gone() && (f.progress == Progress::kRefused || is_blocked(f)))
+    if (f.in_scope() && !f.gone() &&
+        (f.progress == Progress::kRefused || f.resaved || is_blocked(f)))
       return f.path;
   // The option -f also waits for files that do not exist yet, which is no fault.
   for (const std::string& path : tracker_.unreadable_paths())
@@ -106,6 +109,28 @@ Result<void> FileLoader::remove_blocked_logs(std::vector<TrackedFile*>& files) {
     if (!is_blocked(*f) || numbers_->is_ahead(f->source)) others.push_back(f);
   }
   files = std::move(others);
+  return {};
+}
+
+/// A log may begin with any text after a rotation, so a job that has stored text goes on. All files
+/// are checked before the first is read, because the rerun would otherwise be such a job.
+Result<void> FileLoader::refuse_indented_files(const std::vector<TrackedFile*>& files) {
+  if (!options_.assumes_lines || !is_new_job_ || is_skipping()) return {};
+  const ResumeFile* const resume = producer_.resume_file();
+  const auto has_stored_text = [](const TrackedFile& f) { return f.stored.bytes > 0; };
+  is_new_job_ =
+      std::ranges::none_of(tracker_.files(), has_stored_text) &&
+      tracker_.counters().totals().read == 0 &&
+      (resume == nullptr || (resume->state().done.target.count == 0 && !numbers_->is_any_ahead()));
+  if (!is_new_job_) return {};
+  for (TrackedFile* f : files) {
+    const auto open = open_file(*f);
+    if (!open) continue;  // The reading will report the failure.
+    auto text = FileText::open(**open, tracker_.decoding(*f), f->version.size);
+    const std::string start = text ? text->start(kIndentedJsonProbeBytes).value_or("") : "";
+    if (begins_indented_json(start) == true)
+      return fail(indented_input_error(fmt::format("'{}'", f->path)));
+  }
   return {};
 }
 

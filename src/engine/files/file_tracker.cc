@@ -328,8 +328,7 @@ Result<std::vector<TrackedFile*>> FileTracker::scan() {
       if (f.open && !f.begun() && !options_.whole)
         remember_start_if_deleted(f, snapshot, decoding(f));
     {
-      const auto identities =
-          decide_identities(files_, active_paths_, snapshot, rules_, inspector_);
+      auto identities = decide_identities(files_, active_paths_, snapshot, rules_, inspector_);
       if (!identities && identities.error().code == Errc::kDeleted) continue;
       if (!identities) return fail(identities.error());
       // A rotation in progress could make a file look lost, or new.
@@ -339,10 +338,12 @@ Result<std::vector<TrackedFile*>> FileTracker::scan() {
       if (attempt <= kCopyScanTriesMax &&
           may_have_missed_copy(files_, *identities, snapshot, later))
         continue;
+      hold_resaved_files(snapshot, *identities);
       for (std::size_t i = 0; i < files_.size(); ++i)
         TRY(report(snapshot, files_[i], identities->tracked[i]));
       report_gaps(snapshot, *identities);
-      report_unmatched(snapshot, *identities);
+      TRY(report_unmatched(snapshot, *identities));
+      TRY(report_skipped_rotations(*identities));
       for (const FoundVerdict& verdict : identities->found)
         report(verdict);
       std::erase_if(later.found, [&](const auto& now) {  // This frees memory for new entries.

@@ -37,6 +37,7 @@ class FileTracker {
     bool awaits_finish = false;          ///< Nothing of a file is read until it is finished.
     bool atomic_files = false;  ///< --resume --transaction stores each file whole or not at all.
     bool disposes = false;      ///< --after deletes or moves the finished files.
+    bool resends = false;       ///< --resend-doubtful loads a resaved file from its start.
   };
   /// When the job and its latest run began, in nanoseconds since 1970.
   struct Times {
@@ -98,9 +99,13 @@ class FileTracker {
   }
   [[nodiscard]] RecordCounters& counters() const { return *options_.counters; }
   [[nodiscard]] const JobAdvice& advice() const { return options_.advice; }
-  /// Warns of text that is gone and was not stored, and counts a skipped file. With --strict, it
-  /// fails instead.
+  /// Warns of text that was not stored and never will be, and counts a lost file, so that the run
+  /// fails at its end. With --strict, it fails at once.
   [[nodiscard]] Result<void> report_lost_text(std::string what, Hints hints = {}) const;
+  /// Does the same for text that may not be missed, so that only --strict fails.
+  [[nodiscard]] Result<void> report_skipped_text(std::string what, Hints hints = {}) const;
+  /// Reports text of a deleted file. That is a loss, unless the file had not settled yet.
+  [[nodiscard]] Result<void> report_deleted_text(const TrackedFile& file, std::string what) const;
   [[nodiscard]] const FileFinder& finder() const { return finder_; }
   [[nodiscard]] Times times() const { return times_; }
 
@@ -125,7 +130,11 @@ class FileTracker {
   // The report functions run before apply(), so they see the files as the previous scan left them.
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FileSnapshot& later) const;
   void report_gaps(const FileSnapshot& snapshot, const Identities& identities) const;
-  void report_unmatched(const FileSnapshot& snapshot, const Identities& identities);
+  void hold_resaved_files(const FileSnapshot& snapshot, Identities& identities);
+  [[nodiscard]] bool has_lost_lines(const TrackedFile& f, const FoundFile& rotation);
+  [[nodiscard]] Result<void> report_skipped_rotations(const Identities& identities);
+  [[nodiscard]] Result<void> report_unmatched(const FileSnapshot& snapshot,
+                                              const Identities& identities);
   [[nodiscard]] Result<void> report(const FileSnapshot& snapshot, const TrackedFile& file,
                                     const TrackedVerdict& verdict);
   [[nodiscard]] Result<void> report_loss(const FileSnapshot& snapshot, const TrackedFile& file,

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/shell_words.h"
+#include "engine/files/delivery_rules.h"
 #include "engine/files/file_names.h"
 #include "engine/files/file_tracker.h"
 #include "engine/files/purged_rotations.h"
@@ -34,6 +35,32 @@ bool has_compressed_copy(const TrackedFile& f, const FileSnapshot& snapshot) {
   });
 }
 
+/// Returns whether this scan is the first to miss the text of a file that the job was loading.
+bool has_lost_its_text(const TrackedFile& f, const TrackedVerdict& verdict, bool is_first_scan) {
+  // copytruncate leaves no other trace in a file of which nothing is stored.
+  const bool rewritten = is_first_scan && !f.begun() && verdict.at != nullptr &&
+                         !verdict.at->version.has_same_text(f.version);
+  const bool is_wanted = f.in_scope() && !f.gone() && !f.is_refused_or_abandoned() &&
+                         f.progress != TrackedFile::Progress::kLeaving;
+  const bool can_be_finished = f.open && verdict.loss == TrackedVerdict::Loss::kVanished;
+  return (verdict.kind == TrackedVerdict::Kind::kLost || rewritten) && is_wanted &&
+         !can_be_finished;
+}
+
+/// Returns the hint for a file that is lost with an unfinished last line, and otherwise "".
+std::string unfinished_line_hint(const TrackedFile& f) {
+  if (f.hold != TrackedFile::Hold::kUnfinishedLine) return {};
+  return "its last line was unfinished; for files that end without a newline, add --complete";
+}
+
+Diagnostic possible_rotation_warning(const FoundVerdict& verdict) {
+  const std::string& path = verdict.file->path;
+  return {
+      Level::kWarning,
+      fmt::format("'{}' is not loaded, but may be a rotation of '{}'", path, verdict.other),
+      {"if it is a rotation, name it too; if not, add --exclude " + shell_word(base_name(path))}};
+}
+
 }  // namespace
 
 /// Tells the user what became of a tracked file, unless that is routine.
@@ -50,7 +77,7 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
     return {};
   }
   if (verdict.kind == Kind::kSame && !f.begun()) return report_shrunk(snapshot, f, *verdict.at);
-  if (verdict.kind == Kind::kReplaced && f.in_scope() &&
+  if (verdict.kind == Kind::kReplaced && f.in_scope() && !f.resaved &&
       (rules_.first_scan || f.place != TrackedFile::Place::kReplaced))
     reporter.routine(
         fmt::format("'{}' is being written again; waiting until it can be compared with "
@@ -77,8 +104,17 @@ Result<void> FileTracker::report(const FileSnapshot& snapshot, const TrackedFile
 }
 
 Result<void> FileTracker::report_lost_text(std::string what, Hints hints) const {
-  return counters().skip_file({Level::kWarning, std::move(what), std::move(hints)},
-                              {"to accept the loss, run the command once without --strict"});
+  std::erase(hints, "");
+  return counters().lose_file({Level::kWarning, std::move(what), std::move(hints)});
+}
+
+Result<void> FileTracker::report_skipped_text(std::string what, Hints hints) const {
+  return counters().skip_file({Level::kWarning, std::move(what), std::move(hints)});
+}
+
+Result<void> FileTracker::report_deleted_text(const TrackedFile& f, std::string what) const {
+  if (f.hold == TrackedFile::Hold::kUnsettled) return report_skipped_text(std::move(what));
+  return report_lost_text(std::move(what), {unfinished_line_hint(f)});
 }
 
 bool FileTracker::was_loaded_as_finished(const TrackedFile& f) const {
@@ -98,7 +134,8 @@ bool FileTracker::has_other_text(const TrackedFile& f, const FoundFile& now) {
 }
 
 /// Reports a file that was emptied, halved or overwritten before any of it was stored. Such a file
-/// may be corrected in any way, so only an emptied one counts as lost.
+/// may be corrected in any way, so only an emptied one counts as lost, and one whose only line was
+/// waiting for its newline.
 Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const TrackedFile& f,
                                         const FoundFile& now) {
   const bool emptied = now.version.size == 0 && f.version.size > 0;
@@ -109,7 +146,13 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
     return entry.first != now.path && is_rotation_anywhere(entry.first, f.active_path) &&
            !is_older_copy(entry.second.version, f.version);
   };
-  const bool lost_text = emptied || halved || has_other_text(f, now);
+  const auto lacks_first_line = [&] {
+    const auto start = inspector_.start(now, f.lead.bytes);
+    return start && !f.lead.begins(*start);
+  };
+  const bool lost_line = f.hold == TrackedFile::Hold::kUnfinishedLine &&
+                         f.is_changed(now.version, now.path) && lacks_first_line();
+  const bool lost_text = emptied || halved || lost_line || has_other_text(f, now);
   const bool awaits_loading = !f.all_stored() && f.in_scope() &&
                               f.progress != TrackedFile::Progress::kAbandoned &&
                               f.progress != TrackedFile::Progress::kWaiting;
@@ -117,8 +160,9 @@ Result<void> FileTracker::report_shrunk(const FileSnapshot& snapshot, const Trac
   std::string what = fmt::format("'{}' was {} before any of it was loaded", f.path,
                                  emptied || halved ? "truncated" : "overwritten");
   // With -f, a scan may see a file that is just being written again.
-  if (emptied && (rules_.first_scan || !inspector_.is_being_written(now).value_or(true)))
-    return report_lost_text(std::move(what));
+  if ((emptied || lost_line) &&
+      (rules_.first_scan || !inspector_.is_being_written(now).value_or(true)))
+    return report_lost_text(std::move(what), {unfinished_line_hint(f)});
   options_.finder.reporter.warning(std::move(what),
                                    {"unless that was a correction, its old text is lost"});
   return {};
@@ -137,15 +181,19 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
     return {};
   }
   if (!replaced)
-    return report_lost_text(fmt::format("'{}' has left before any of it was loaded", f.path));
+    return report_deleted_text(f, fmt::format("'{}' has left before any of it was loaded", f.path));
   // Unless it was still settling, it was refused, and this is its correction.
   if (snapshot.at(f.active_path) == nullptr) return {};
   if (f.refused || !options_.settle_ms || had_settled(f.last_change.seen_ms))
     return report_shrunk(snapshot, f, *snapshot.at(f.active_path));
   std::string what = fmt::format("'{}' was replaced before any of it was loaded", f.path);
   Hints hints{"run the job more often, or shorten --settle"};
-  if (snapshot.at(f.active_path)->version.size <= f.version.size)
-    return report_lost_text(std::move(what), std::move(hints));
+  if (const FoundFile& now = *snapshot.at(f.active_path); now.version.size <= f.version.size) {
+    // A sender that has withdrawn an upload may be sending it again.
+    const bool is_retried = inspector_.is_being_written(now).value_or(true);
+    return is_retried ? report_skipped_text(std::move(what), std::move(hints))
+                      : report_lost_text(std::move(what), std::move(hints));
+  }
   // A longer file may have all of the old text.
   options_.finder.reporter.warning(std::move(what), std::move(hints));
   return {};
@@ -154,7 +202,10 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
 Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const TrackedFile& f,
                                       const TrackedVerdict& verdict) {
   const bool overwritten = verdict.loss == TrackedVerdict::Loss::kOverwritten;
-  const bool can_be_finished = f.open && !overwritten;  // -f holds it open.
+  // -f holds the file open, but can never pass the bad record of a deleted one.
+  const bool is_stuck = f.progress == TrackedFile::Progress::kRefused && f.open &&
+                        f.open->present_path().empty() && snapshot.at(f.active_path) == nullptr;
+  const bool can_be_finished = f.open && !overwritten && !is_stuck;
   const bool is_not_missed =
       f.gone() || f.rewound || !f.in_scope() || f.progress == TrackedFile::Progress::kAbandoned;
   if (is_not_missed || can_be_finished || find_decompressed(f, snapshot) != nullptr) return {};
@@ -170,11 +221,14 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
   const std::string_view what = overwritten ? "was truncated or overwritten"
                                 : replaced  ? "was replaced, and its rotation was not found"
                                             : "is gone";
-  if (!f.all_stored())
-    return report_lost_text(
+  if (!f.all_stored()) {
+    std::string text =
         fmt::format("'{}' {}; its records after byte {} were not stored and are lost{}", f.path,
                     what, f.stored.bytes,
-                    replaced && !counters().strict() ? "; storing all of it as a new file" : ""));
+                    replaced && !counters().strict() ? "; storing all of it as a new file" : "");
+    return replaced || overwritten ? report_lost_text(std::move(text), {unfinished_line_hint(f)})
+                                   : report_deleted_text(f, std::move(text));
+  }
   if (!replaced && !overwritten) return {};
   const Reporter& reporter = options_.finder.reporter;
   if (was_loaded_as_finished(f) && f.has_skipped_records) {
@@ -207,9 +261,41 @@ void FileTracker::report_gaps(const FileSnapshot& snapshot, const Identities& id
   }
 }
 
+/// Returns whether `rotation`, which is not loaded, has taken the place of the missing `f`, and has
+/// new lines or cannot be read.
+bool FileTracker::has_lost_lines(const TrackedFile& f, const FoundFile& rotation) {
+  if (!is_unreadable_rotation(rotation, f.active_path))
+    return f.begun() && holds_text(rotation, f, false, inspector_).value_or(false) &&
+           has_text_after(rotation, f.stored, inspector_);
+  if (!f.rotated()) return !is_older_copy(rotation.version, f.version);
+  // A generation that was read after its rotation is compressed later, and keeps its time.
+  return is_older(f.version, rotation.version) &&
+         std::ranges::none_of(active_paths_.with(f.active_path), [&](std::size_t i) {
+           return has_same_time(rotation.version, files_[i].version);
+         });
+}
+
+/// Reports the rotations that are known to have lines which the job will miss. Only the scan that
+/// first misses their tracked file does so, and the loss therefore fails one run.
+Result<void> FileTracker::report_skipped_rotations(const Identities& identities) {
+  for (const FoundVerdict& verdict : identities.found) {
+    if (verdict.reason != FoundVerdict::Reason::kPossibleRotation) continue;
+    const auto is_its_origin = [&](std::size_t i) {
+      return has_lost_its_text(files_[i], identities.tracked[i], rules_.first_scan) &&
+             has_lost_lines(files_[i], *verdict.file);
+    };
+    if (std::ranges::none_of(active_paths_.with(verdict.other), is_its_origin)) continue;
+    Diagnostic warning = possible_rotation_warning(verdict);
+    TRY(report_lost_text(std::move(warning.text), std::move(warning.hints)));
+    reported_.emplace(verdict.file->version.id, verdict.reason);
+  }
+  return {};
+}
+
 /// Reports the logs that may have been rotated to where no argument matches them. report_loss()
 /// knows only of the text that a run has seen.
-void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identities& identities) {
+Result<void> FileTracker::report_unmatched(const FileSnapshot& snapshot,
+                                           const Identities& identities) {
   std::set<std::string_view> rotated;
   for (const FoundVerdict& verdict : identities.found) {
     if (const std::string* const log = snapshot.log_of(verdict.file->path)) rotated.insert(*log);
@@ -222,16 +308,9 @@ void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identitie
     const TrackedFile& f = files_[i];
     const TrackedVerdict& verdict = identities.tracked[i];
     const bool lost = verdict.kind == TrackedVerdict::Kind::kLost;
-    // copytruncate leaves no other trace in a file of which nothing is stored.
-    const bool rewritten = rules_.first_scan && !f.begun() && verdict.at != nullptr &&
-                           !verdict.at->version.has_same_text(f.version);
-    const bool is_live_log = f.in_scope() && !f.gone() && f.path == f.active_path;
-    const bool is_explained = f.is_refused_or_abandoned() ||
-                              f.progress == TrackedFile::Progress::kLeaving ||
-                              rotated.contains(f.active_path);
-    const bool can_be_finished = f.open && verdict.loss == TrackedVerdict::Loss::kVanished;
-    const bool text_vanished = lost || rewritten;
-    if (!text_vanished || !is_live_log || is_explained || can_be_finished) continue;
+    if (!has_lost_its_text(f, verdict, rules_.first_scan) || f.path != f.active_path ||
+        rotated.contains(f.active_path))
+      continue;
     const bool may_have_grown = lost && f.all_stored() && !was_loaded_as_finished(f);
     if (const auto unmatched = unmatched_rotations.find(f)) {
       const std::string text = fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
@@ -242,8 +321,10 @@ void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identitie
           f.stored.bytes > 0 && uncompressed_name(unmatched->path) != unmatched->path
               ? fmt::format("that may store the first {} bytes of this one again", f.stored.bytes)
               : ""};
-      unmatched->has_new_text ? reporter.warning(text, hints)
-                              : advice().give("olddir", text, hints);
+      using NewText = UnmatchedRotations::NewText;
+      if (unmatched->new_text == NewText::kCertain) TRY(report_lost_text(text, hints));
+      if (unmatched->new_text == NewText::kPossible) reporter.warning(text, hints);
+      if (unmatched->new_text == NewText::kNone) advice().give("olddir", text, hints);
     } else if (may_have_grown && snapshot.named(f.active_path) != nullptr &&
                (!f.begun() || snapshot.at(f.active_path) == nullptr)) {
       reporter.warning(
@@ -252,6 +333,7 @@ void FileTracker::report_unmatched(const FileSnapshot& snapshot, const Identitie
            "if it is rotated into another folder, name the files there too"});
     }
   }
+  return {};
 }
 
 void FileTracker::report(const FoundVerdict& verdict) {
@@ -308,10 +390,7 @@ void FileTracker::report(const FoundVerdict& verdict) {
       return advice().give(
           "backup", fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
     case Reason::kPossibleRotation:
-      return reporter.warning(fmt::format("'{}' is not loaded, but may be a rotation of '{}'",
-                                          file.path, verdict.other),
-                              {"if it is a rotation, name it too; if not, add --exclude " +
-                               shell_word(base_name(file.path))});
+      return reporter.report(possible_rotation_warning(verdict));
     case Reason::kSimilar:
       return advice().give(
           "similar",

@@ -7,6 +7,11 @@
 
 namespace spool {
 
+bool has_text_after(const FoundFile& found, TextChecksum stored, FileInspector& inspector) {
+  const auto compared = inspector.compare(found, stored);
+  return compared && compared->kind == FileInspector::Comparison::Kind::kLonger;
+}
+
 void UnmatchedRotations::list_folders_in(const std::string& parent) {
   using Entry = std::filesystem::directory_entry;
   if (!parents_.insert(parent).second) return;
@@ -43,11 +48,20 @@ std::optional<UnmatchedRotations::Rotation> UnmatchedRotations::find(const Track
     // A rotation belongs to another log if its own folder has a file with the log's name.
     if (!may_have_its_text || finder_.excludes(path) || version_of(beside(file.active_path, path)))
       continue;
-    confirmed =
-        confirmed || known.begins(inspector_.start({path, *version}, known.bytes).value_or(""));
+    const FoundFile found{path, *version};
+    const bool begins_alike = known.begins(inspector_.start(found, known.bytes).value_or(""));
+    confirmed = confirmed || begins_alike;
     const bool grown = uncompressed_name(path) == path && version->size > file.version.size;
-    if (!out || !out->has_new_text)
-      out = Rotation{path, grown || !file.all_stored() || is_older(file.version, *version)};
+    const bool is_newer = is_older(file.version, *version);
+    NewText new_text = NewText::kNone;
+    if (grown || !file.all_stored() || is_newer) new_text = NewText::kPossible;
+    // A copy is newer than its original, so only its text shows whether it has more.
+    const bool has_more = begins_alike && known.bytes > 0
+                              ? has_text_after(found, file.stored, inspector_)
+                              : is_newer && has_text_after(found, {}, inspector_);
+    if (has_more) new_text = NewText::kCertain;
+    if (!out || out->new_text < new_text || out->new_text == NewText::kNone)
+      out = Rotation{path, new_text};
   }
   return confirmed ? out : std::nullopt;
 }

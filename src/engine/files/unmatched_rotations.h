@@ -12,6 +12,10 @@
 
 namespace spool {
 
+/// Returns whether the text of `found` begins with `stored`, and goes on after it.
+[[nodiscard]] bool has_text_after(const FoundFile& found, TextChecksum stored,
+                                  FileInspector& inspector);
+
 /// Searches the subfolders and the sibling folders of the log's folder: for /log/app/a.log, that
 /// includes /log/app/old/ and /log/old/. An object serves one scan, lists each folder once, and
 /// borrows its arguments.
@@ -23,11 +27,15 @@ class UnmatchedRotations {
                      FileInspector& inspector)
       : finder_(finder), snapshot_(snapshot), inspector_(inspector) {}
 
+  /// Whether a rotation has text that is not stored.
+  enum class NewText : std::uint8_t {
+    kNone,
+    kPossible,  ///< It is larger or newer than the tracked file was, or that was not all stored.
+    kCertain,   ///< It continues the stored text, or is a later generation of the log.
+  };
   struct Rotation {
     std::string path;
-    /// The rotation may have text that is not stored: it is larger or newer than the tracked file
-    /// was, or the tracked file was not all stored.
-    bool has_new_text = false;
+    NewText new_text = NewText::kNone;
   };
   /// Returns a rotation of `file` from those folders, preferably one with new text. `file` is the
   /// log as an earlier scan recorded it. A candidate is named as a rotation of `file`, is not older

@@ -139,6 +139,7 @@ std::string JobReport::json() const {
   };
   for_report_fields(*this, add_member);
   for_optional_report_fields(*this, add_member);
+  if (lost_files > 0) add_member("lost_files", lost_files);
   return fmt::format(R"({},"summary":{}}})", writer.out, summary);
 }
 
@@ -166,6 +167,8 @@ Result<JobReport> JobReport::parse(std::string_view json) {
   } else {
     for_optional_report_fields(out, read_member);
   }
+  if ((*root)["lost_files"].error() != simdjson::NO_SUCH_FIELD)
+    read_member("lost_files", out.lost_files);
   if (!bad.empty()) return fail(Errc::kInvalid, fmt::format("its report has no valid '{}'", bad));
   out.summary = simdjson::minify(summary);
   return out;
@@ -185,8 +188,9 @@ void JobReport::carry_over(const std::optional<JobReport>& earlier) {
   has_had_result = last_result || before.has_had_result;
   if (!last_result) last_result = before.last_result.value_or(time);
   if (!last_activity) last_activity = before.last_activity.value_or(time);
-  lost_at = lost > 0 ? time : before.lost_at;
-  lost_offsets = lost > 0 ? lost : before.lost_offsets;
+  const bool has_lost = lost > 0 || lost_files > 0;
+  lost_at = has_lost ? time : before.lost_at;
+  lost_offsets = has_lost ? lost : before.lost_offsets;
 }
 
 std::string reportable_error(std::string_view text) {

@@ -50,6 +50,7 @@ struct JobReport {
   std::optional<std::int64_t> exit_status = {};  ///< It is unset while the job runs.
   std::string summary = "{}";                    ///< The JSON object of --summary.
   std::int64_t lost = 0;         ///< The count of lost offsets in `summary`. Only parse() sets it.
+  std::int64_t lost_files = 0;   ///< The input files of which the run has lost text.
   std::int64_t retrying_ms = 0;  ///< How long the run has been retrying without progress.
   std::optional<std::string> error = {};  ///< The cause of the failure or of the retries.
 
@@ -71,7 +72,7 @@ struct JobReport {
   /// caught up or had a result.
   std::optional<TimestampMs> failed_at = {};
   std::optional<std::int64_t> failed_status = {};
-  /// The time of the last report that counted lost offsets, and how many it counted.
+  /// The time of the last report that counted a loss, and how many offsets it counted.
   std::optional<TimestampMs> lost_at = {};
   std::int64_t lost_offsets = 0;
 

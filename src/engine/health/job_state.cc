@@ -23,7 +23,9 @@ TimestampMs known_until(const JobReport& r, TimestampMs now) {
   return is_running(r) ? r.time : now;
 }
 
+/// A loss without offsets is one of text in input files.
 std::string lost_text(std::int64_t offsets) {
+  if (offsets == 0) return "lost input";
   return fmt::format("{} lost offset{}", offsets, offsets == 1 ? "" : "s");
 }
 
@@ -45,7 +47,7 @@ std::string why_failing(const JobReport& r, TimestampMs now) {
 std::string why_lost(const JobReport* r, const GroupFacts* group, TimestampMs now) {
   if (group != nullptr && group->lost > 0) return describe_unread_loss(group->name, group->lost);
   if (r == nullptr) return {};
-  if (r->lost > 0)
+  if (r->lost > 0 || r->lost_files > 0)
     return is_running(*r)
                ? fmt::format("has counted {} since its start; this clears {} after a restart",
                              lost_text(r->lost), span_text(kLossReportedMs))

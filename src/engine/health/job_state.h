@@ -22,7 +22,7 @@ enum class JobState : std::uint8_t {
   /// The job has failed and not recovered, has retried for kFailingRetryMs, or waits for the user
   /// to correct an input file.
   kFailing,
-  kLost,  ///< Offsets were deleted before the group read them, or the job has counted lost offsets.
+  kLost,  ///< Offsets were deleted before the group read them, or the job has counted a loss.
   /// One of these holds:
   /// - The job has missed --expect-run. A running job that waits for input (with --follow or on
   ///   stdin) is exempt.

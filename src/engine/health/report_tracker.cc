@@ -44,6 +44,7 @@ void ReportTracker::observe(const RecordCounters::Totals& totals, const job_puls
     report_.error = reportable_error(pulse.error);
   report_.time = now;
   report_.summary = summary_json(totals);
+  report_.lost_files = totals.files_lost;
   report_.retrying_ms = pulse.retrying_ms.value_or(0);
   // A job that keeps no position may have skipped what made its last run fail.
   report_.caught_up = pulse.has_caught_up && (has_resume_file_ || report_.job.group);
@@ -54,7 +55,7 @@ std::optional<JobReport> ReportTracker::take_due(std::int64_t now_ms) {
   const UrgentFacts facts{.follower_caught_up = report_.job.follow && pulse_.has_caught_up,
                           .retries_in_vain = report_.retrying_ms >= kFailingRetryMs,
                           .has_refused_file = report_.refused_file.has_value(),
-                          .has_lost = totals_.lost > 0};
+                          .has_lost = totals_.lost > 0 || totals_.files_lost > 0};
   if (now_ms < due_ms_ && facts == reported_) return std::nullopt;
   due_ms_ = now_ms + kReportEveryMs;
   reported_ = facts;

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "engine/files/file_loader.h"
+#include "format/indented_json.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -59,8 +60,21 @@ void OnePassInput::tee(std::string_view text) {
   tee_lost_ += text.size();
 }
 
+/// Fails if the input begins with indented JSON. Returns true while its first line, which a pipe
+/// may deliver alone, leaves that open.
+Result<bool> OnePassInput::awaits_second_line(bool eof) {
+  if (!may_be_indented_) return false;
+  const std::optional<bool> is_indented = begins_indented_json(buffer_.text());
+  may_be_indented_ = !is_indented && !eof && pending_signal() == 0;
+  if (is_indented != true) return may_be_indented_;
+  const std::string& name = input_.name();
+  return fail(indented_input_error(name.empty() ? "the input" : fmt::format("'{}'", name)));
+}
+
 /// Parses the records in the first `bytes` of the buffer, and removes their text.
 Result<bool> OnePassInput::parse_buffer(std::size_t bytes, bool eof) {
+  TRY_ASSIGN(const bool waits, awaits_second_line(eof));
+  if (waits) return true;
   buffer_.make_room(JsonRecordParser::kPadding);
   framer_.invalid = decoder_.invalid_in(buffer_.text());
   TextSink::ParseProgress progress;
@@ -147,6 +161,7 @@ Result<bool> OnePassInput::read_file() {
   loader_.begin_input(file.name, file);
   decoder_ = TextDecoder(options_.decoding(framer_));
   inspected_ = false;
+  may_be_indented_ = options_.assumes_lines;
   for (;;) {
     TRY_ASSIGN(const bool is_readable, wait_for_text());
     if (!is_readable || waiter_.must_stop()) {

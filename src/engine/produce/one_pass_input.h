@@ -51,6 +51,7 @@ class OnePassInput {
   [[nodiscard]] Result<void> parse_rest_of_pipe(bool has_ended);
   [[nodiscard]] bool send_in_bulk();
   [[nodiscard]] Result<bool> parse_fresh(std::size_t from, bool eof);
+  [[nodiscard]] Result<bool> awaits_second_line(bool eof);
   [[nodiscard]] Result<bool> parse_buffer(std::size_t bytes, bool eof);
   [[nodiscard]] Result<void> reject_truncated_line(std::size_t from);
   void tee(std::string_view text);
@@ -65,8 +66,9 @@ class OnePassInput {
   Buffer buffer_;  ///< The UTF-8 text that is not parsed yet.
   /// It tells the user that --pipe is waiting for the end of the input.
   std::optional<LongWait> waiting_;
-  bool inspected_ = false;  ///< The start of the present file was inspected.
-  int bulk_pause_ = 0;      ///< The number of reads before send_in_bulk() tries again.
+  bool inspected_ = false;        ///< The start of the present file was inspected.
+  bool may_be_indented_ = false;  ///< Its start has yet to show whether it is indented JSON.
+  int bulk_pause_ = 0;            ///< The number of reads before send_in_bulk() tries again.
   std::size_t tee_lost_ = 0;
 };
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "format/indented_json.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -29,6 +30,15 @@ Error line_limit_error(std::string_view flag, const FramingOptions& framing) {
                       flag, framing.record_bytes_max, framing.limit_name)};
 }
 
+Error indented_output_error(const RunnerOptions& rules) {
+  return {.code = Errc::kInvalid,
+          .context = fmt::format("{}: the command prints indented JSON, and each line would become "
+                                 "a record",
+                                 rules.options.flag()),
+          .hints = {"make it print one line for each value, as with jq -c",
+                    std::string(rules.framing.lines_hint)}};
+}
+
 Result<void> CommandOutput::begin() {
   TRY_ASSIGN(framer_, records_.framer());
   if (rules_.on_skip && pass_ == ResultBuilder::Pass::kAdd)
@@ -48,6 +58,12 @@ Result<void> CommandOutput::parse(Buffer& text, bool eof) {
     return eof ? records_.add_no_output(origin_, pass_) : Result<void>();
   if (!framer_) TRY(begin());
   std::string_view rest = text.text();
+  if (may_be_indented_) {
+    const std::optional<bool> is_indented = begins_indented_json(rest);
+    if (!is_indented && !eof) return {};
+    may_be_indented_ = false;
+    if (is_indented == true) return fail(indented_output_error(rules_));
+  }
   // A command may print its own header in every run.
   if (!header_.empty()) {
     if (rest.size() <= header_.size() && !eof) return {};

@@ -39,6 +39,8 @@ class CommandOutput {
   const ResultBuilder::Pass pass_;
   std::optional<Framer> framer_;  ///< It splits the text, and is made when the first byte arrives.
   std::string header_;  ///< It holds an earlier run's CSV header, until the first line is seen.
+  /// The output has yet to show whether it begins with indented JSON, which is refused.
+  bool may_be_indented_ = rules_.framing.assumes_lines();
   bool mid_record_ = false;  ///< The framer has already searched the incomplete record in `text`.
 };
 
@@ -50,6 +52,9 @@ class CommandOutput {
 /// Returns the error for a command that has exceeded that limit. `flag` is its option, such as
 /// --exec.
 [[nodiscard]] Error line_limit_error(std::string_view flag, const FramingOptions& framing);
+
+/// Returns the error for a command whose output begins with indented JSON.
+[[nodiscard]] Error indented_output_error(const RunnerOptions& rules);
 
 /// Copies the output of a command with Process::Output::kCaptured to standard output. Unless `raw`
 /// is set, control characters are escaped on a terminal. Set `cut_off` for a failed run: an

@@ -1,6 +1,9 @@
 #include "engine/programs/stream/stream_answers.h"
 
+#include <utility>
+
 #include "base/json_splitter.h"
+#include "engine/programs/command_output.h"
 #include "engine/programs/failure_hints.h"
 
 namespace spool {
@@ -102,6 +105,14 @@ Result<void> StreamAnswers::add(const StreamRun::Sent& sent, std::string_view an
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);
+  // The next lines would answer other records, so --dead-letter cannot go on after this one.
+  const bool opens_json = (answer == "{" || answer == "[") &&
+                          sent.input_bytes > 2 * static_cast<std::size_t>(sent.count);
+  if (!std::exchange(has_answered_, true) && opens_json && context_.rules.framing.assumes_lines()) {
+    Error error = indented_output_error(context_.rules);
+    if (options_.dead_letter) error.code = Errc::kUsage;
+    return fail(std::move(error));
+  }
   const ResultOrigin origin = origin_of(sent);
   TRY_ASSIGN(const bool added, results_.records.add_value(answer, origin));
   if (added) {
@@ -116,6 +127,7 @@ Result<LineSpan> StreamAnswers::add_lines(const StreamRun::Sent& sent, std::stri
   if (!options_.to) return LineSpan();
   TRY_ASSIGN(const LineSpan lines, results_.records.add_lines(text, sent.count, origin_of(sent)));
   framer_->count_lines(lines.count);
+  has_answered_ = has_answered_ || lines.count > 0;
   return lines;
 }
 

@@ -60,6 +60,7 @@ class StreamAnswers {
   /// This parses answers. It is unset if results are printed.
   std::optional<Framer> framer_;
   ParsedRecord parsed_;
+  bool has_answered_ = false;  ///< A line of the command has been added as a result.
   /// This holds the offset and hash of the last printed answer, by the partition's assignment ID.
   std::map<int, std::pair<Offset, std::size_t>> printed_;
   /// This counts the bytes that the reader of standard output has read.
