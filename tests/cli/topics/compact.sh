@@ -12,7 +12,7 @@ expect_plan
 expect_out ''
 run spool consume t -F '%o %k %v\n'
 expect_out '1 b 1\n2 a 2\n'
-# The next ones, a deletion among them, which stays for a day.
+# The next ones, a deletion among them, which stays until a limit is set.
 printf 'b:\nc:1\n' | spool produce t -K: -Z
 run spool topics compact t -v
 expect_status 0
@@ -25,7 +25,7 @@ printf 'd:1\nd:\n' | spool produce t -K: -Z
 run spool topics compact t
 run spool topics compact t
 run spool consume t -F '%k '
-expect_out 'a b c '
+expect_out 'a c '
 run spool topics verify t
 expect_ok
 grep -v -e '^KIND' -e '^note' out && fail 'verify found something'
