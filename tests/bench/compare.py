@@ -49,6 +49,8 @@ WORKLOADS = {
     "consume Avro": "spool consume avro --value-schema row.avsc",
     "consume --jq": "spool consume rows --jq '{offset}'",
     "consume --csv": "spool consume rows --csv .offset,.value",
+    "consume --exec": "spool consume keyed -g $GROUP -c 500 --exec cat",
+    "consume --exec a|b": "spool consume keyed -g $GROUP -c 200 --exec 'cat | cat'",
     "consume --exec -j": "spool consume keyed -g $GROUP -c 500 -j 8 --exec true",
     "consume --stream": "spool consume keyed -g $GROUP --stream --exec cat --to out -q",
     "consume --tagged": "spool consume keyed -g $GROUP --stream --tagged --exec cat --to out -q",

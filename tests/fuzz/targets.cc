@@ -296,7 +296,6 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"protobuf", fuzz_protobuf, protobuf_seeds},
     {"resume", fuzz_resume, resume_seeds},
     {"sasl", fuzz_sasl},
-    {"shell", fuzz_shell, shell_seeds},
     {"values", fuzz_values},
     {"xml", fuzz_xml, xml_seeds},
 });

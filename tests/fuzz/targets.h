@@ -31,7 +31,6 @@ void fuzz_manifest(std::string_view input);
 void fuzz_protobuf(std::string_view input);
 void fuzz_resume(std::string_view input);
 void fuzz_sasl(std::string_view input);
-void fuzz_shell(std::string_view input);
 void fuzz_xml(std::string_view input);
 
 [[nodiscard]] FuzzSeeds avro_seeds();
@@ -41,7 +40,6 @@ void fuzz_xml(std::string_view input);
 [[nodiscard]] FuzzSeeds manifest_seeds();
 [[nodiscard]] FuzzSeeds protobuf_seeds();
 [[nodiscard]] FuzzSeeds resume_seeds();
-[[nodiscard]] FuzzSeeds shell_seeds();
 [[nodiscard]] FuzzSeeds xml_seeds();
 
 }  // namespace spool::test

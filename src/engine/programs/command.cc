@@ -17,6 +17,7 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/uuid.h"
+#include "engine/programs/shell/command_text.h"
 #include "format/utf8.h"
 #include "io/nameless_file.h"
 #include "io/pipe_size.h"
@@ -32,6 +33,7 @@ constexpr std::int64_t kKillAfterMs = 1000;
 constexpr std::int64_t kLateOutputMs = 3000;
 constexpr int kEndPollMs = 20;
 constexpr std::size_t kErrorsKeptBytes = 2048;
+constexpr std::size_t kShellReportBytesMax = 8192;
 constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
 constexpr std::size_t kCaptureBlockBytes = std::size_t{64} << 10;
@@ -96,45 +98,13 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-/// Runs `SHELL FLAGS command` without showing its errors.
-bool shell_accepts(const std::string& shell_and_flags, const std::string& command) {
-  const auto pid = spawn({"sh", "-c", R"(exec $0 "$1" 2>/dev/null)", shell_and_flags, command}, {});
-  int status = 0;
-  return pid && ::waitpid(*pid, &status, 0) == *pid && status == 0;
-}
-
-/// Older versions of dash lack pipefail, and exit at a command that sets it.
-bool needs_bash(const GroupOptions& options) {
-  if (options.pipe) return true;
-  if (!options.run.empty() || !begins_with_pipefail(*options.exec)) return false;
-  static const bool sh_has_pipefail = shell_accepts("sh -c", "set -o pipefail");
-  return !sh_has_pipefail;
-}
-
-std::vector<std::string> command_words(const GroupOptions& options, const std::string& reporting,
-                                       bool uses_bash) {
+std::vector<std::string> command_words(const GroupOptions& options,
+                                       const std::optional<ShellCommand>& shell) {
   const std::string trap = options.grace_ms ? "trap '' INT; " : "";
-  const std::string& command = reporting.empty() ? *options.exec : reporting;
-  if (uses_bash) return {"bash", "--norc", "-c", trap + command};
-  if (options.run.empty()) return {"sh", "-c", trap + command};
+  if (shell) return shell->words(trap);
   std::vector<std::string> words = options.run;
   if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
   return words;
-}
-
-ShellPipeline::Option option_of(const GroupOptions& options) {
-  return options.pipe ? ShellPipeline::Option::kPipe : ShellPipeline::Option::kExec;
-}
-
-/// Returns the command, rewritten to report its failed stages, or an empty string if it runs as it
-/// is.
-std::string reporting_command(const GroupOptions& options, const ShellPipeline& pipeline) {
-  if (pipeline.stages.empty()) return {};
-  std::string rewritten = pipeline.reporting(*options.exec, option_of(options), spare_descriptor());
-  if (rewritten == *options.exec) return {};
-  // If the shell splits the command differently, the added brackets do not match.
-  const char* const check = needs_bash(options) ? "bash --norc -O extglob -nc" : "sh -nc";
-  return shell_accepts(check, rewritten) ? rewritten : "";
 }
 
 constexpr const char* kStdinHint =
@@ -183,10 +153,10 @@ Result<void> prepare_program(const GroupOptions& options, const EngineContext& e
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
     return fail(Errc::kUsage, fmt::format("{} needs a command, but it is empty", options.flag()));
-  TRY_ASSIGN(const int pid,
-             needs_bash(options)
-                 ? spawn({"bash", "--norc", "-O", "extglob", "-n", "-c", command}, {})
-                 : spawn({"sh", "-n", "-c", command}, {}));
+  if (!has_bash())
+    return fail(Errc::kIo, fmt::format("{} needs bash, which is not in PATH", options.flag()),
+                {"install bash, or use --run sh -c CMD, which sees only the last status of CMD"});
+  TRY_ASSIGN(const int pid, spawn({"bash", "--norc", "-O", "extglob", "-n", "-c", command}, {}));
   int status = 0;
   if (::waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) != 0)
     return fail(Errc::kUsage,
@@ -197,16 +167,12 @@ Result<void> prepare_program(const GroupOptions& options, const EngineContext& e
         {kStdinHint,
          fmt::format("if {} is meant for a program such as awk, put it in single quotes",
                      argument)});
-  if (options.pipe && ShellPipeline::parse(command).has_unchecked_pipe)
-    engine.reporter.advice(
-        "--pipe: the command has an inner pipe, whose earlier stages are not checked",
-        {kPipefailHint});
   return {};
 }
 
 Level level_of_unread_input(const GroupOptions& options) {
   const std::string& command = options.run.empty() ? *options.exec : options.run.front();
-  return ShellPipeline::parse(command).first_program == "head" ? Level::kRoutine : Level::kWarning;
+  return first_program(command) == "head" ? Level::kRoutine : Level::kWarning;
 }
 
 std::unique_ptr<Process> CommandLauncher::make() {
@@ -220,10 +186,8 @@ CommandLauncher::CommandLauncher(const GroupOptions& options, const EngineContex
       // A consumer may have no right to write to the log directory.
       scratch_dir_(::access(scratch_dir.c_str(), W_OK) == 0
                        ? std::move(scratch_dir)
-                       : environment("TMPDIR").value_or("/tmp")),
-      pipeline_(options.run.empty() ? ShellPipeline::parse(*options.exec) : ShellPipeline()),
-      uses_bash_(needs_bash(options)),
-      reporting_(reporting_command(options, pipeline_)) {
+                       : environment("TMPDIR").value_or("/tmp")) {
+  if (options.run.empty()) shell_.emplace(*options.exec, options.pipe, spare_descriptor());
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)
@@ -326,14 +290,14 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
     SpawnOptions how{{unread_fd_, their_output, their_errors},
                      options.exec_timeout_ms.has_value(),
                      environment.data()};
-    if (!launcher_.reporting_.empty()) {
-      statuses_ = UniqueFd(how.extra = ::memfd_create("spool-statuses", MFD_CLOEXEC));
+    if (launcher_.shell_ && launcher_.shell_->reports()) {
+      report_ = UniqueFd(how.extra = ::memfd_create("spool-report", MFD_CLOEXEC));
       if (how.extra < 0) return fail(system_error(errno, "cannot create a file in memory"));
       ::fcntl(how.extra, F_SETFL, O_APPEND);  // Several stages may write at once.
       how.extra_as = spare_descriptor();
     }
     launcher_.guard_->watch(processes_.id, 0, input_fd_);
-    return spawn(command_words(options, launcher_.reporting_, launcher_.uses_bash_), how);
+    return spawn(command_words(options, launcher_.shell_), how);
   }();
   close_fd(their_output);
   close_fd(their_errors);
@@ -490,17 +454,16 @@ bool Command::awaits_late_output() {
   return false;
 }
 
-/// Reads the report of failed stages, and replaces the shell's status by that of such a stage.
-void Command::read_stage_statuses() {
-  const ShellPipeline& pipeline = launcher_.pipeline_;
-  if (*status_ == 0 && statuses_.get() < 0) return;
-  std::string text(pipeline.stages.size() * sizeof "99999 255", '\0');
-  const ssize_t n = statuses_.get() < 0 ? 0 : ::pread(statuses_.get(), text.data(), text.size(), 0);
-  statuses_ = UniqueFd();
-  text.resize(static_cast<std::size_t>(std::max<ssize_t>(n, 0)));
+/// Replaces the shell's status by that of a failure in the prelude's report.
+void Command::apply_report() {
+  if (!launcher_.shell_) return;
+  std::array<char, kShellReportBytesMax> text;  // NOLINT(*-member-init): pread() fills it
+  const ssize_t n = report_.get() < 0 ? 0 : ::pread(report_.get(), text.data(), text.size(), 0);
+  if (n <= 0 && *status_ == 0) return;
   std::set<int> preferred = launcher_.options_.retry_on;
   preferred.insert({126, 127});  // A missing program makes its neighbours fail too.
-  pipeline.decide_status(text, *status_, option_of(launcher_.options_), preferred, ending_);
+  launcher_.shell_->decide_status({text.data(), static_cast<std::size_t>(std::max<ssize_t>(n, 0))},
+                                  *status_, preferred, ending_);
   status_ = ending_.status;
 }
 
@@ -509,12 +472,13 @@ const std::optional<CommandEnd>& Command::poll() {
   if (!status_) {
     status_ = end_status(pid_);
     if (status_) {
-      if (!launcher_.pipeline_.stages.empty()) read_stage_statuses();
+      const bool was_killed = *status_ > status::kSignal;
+      apply_report();
       interrupted_ = interrupted_ || (*status_ == 0 && launcher_.shares_signal());
       close_fd(pid_fd_);
       processes_.pids.erase(std::exchange(processes_.shell, 0));
       // What a killed shell leaves behind must not overlap with the next attempt.
-      if (*status_ > status::kSignal && !terminated_) stop(false);
+      if ((was_killed || *status_ > status::kSignal) && !terminated_) stop(false);
     }
   }
   relay_errors();
@@ -536,6 +500,10 @@ const std::optional<CommandEnd>& Command::poll() {
   if (errors_fd_ >= 0) launcher_.daemon_fds_.push_back(std::exchange(errors_fd_, -1));
   close_input();
   launcher_.guard_->forget(processes_.id);
+  // A part such as >(...) may have failed after the shell has exited.
+  if (*status_ == 0) apply_report();
+  report_ = UniqueFd();
+  if (ending_.timed_out) ending_.hints.clear();
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
   ending_.interrupted = interrupted_ || ((exited_ms_ || waiting_) && launcher_.shares_signal());
   waiting_.reset();

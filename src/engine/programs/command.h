@@ -3,9 +3,8 @@
 /// CommandLauncher, which makes a Command for each run. The runner calls the Command's start(), and
 /// then write(), read() and poll() until poll() reports the end.
 ///
-/// The command of --pipe runs in bash. That of --run is a list of arguments, which no shell
-/// interprets. The other options use sh. If a command begins with `set -o pipefail` and sh lacks
-/// that, it gets bash too.
+/// The command of --run is a list of arguments, which no shell interprets. The other options use
+/// bash; see ShellCommand.
 
 #include <cstdint>
 #include <memory>
@@ -18,7 +17,7 @@
 #include "base/long_wait.h"
 #include "engine/consume/group_options.h"
 #include "engine/programs/process.h"
-#include "engine/programs/shell_pipeline.h"
+#include "engine/programs/shell/shell_command.h"
 #include "io/unique_fd.h"
 #include "runtime/engine_context.h"
 #include "runtime/job_guard.h"
@@ -57,11 +56,7 @@ class CommandLauncher {
   const GroupOptions& options_;
   const EngineContext& engine_;
   const std::string scratch_dir_;
-  const ShellPipeline pipeline_;  ///< It is empty with --run.
-  const bool uses_bash_;
-  /// This is the command, rewritten to report the failed stages of its pipelines. It is empty
-  /// if the command runs as it is.
-  std::string reporting_;
+  std::optional<ShellCommand> shell_;  ///< It is unset with --run.
   /// This is spool's environment, without the variables of a job.
   std::vector<char*> environment_;
   /// It kills the commands if spool dies. The first run starts it.
@@ -79,7 +74,7 @@ class CommandLauncher {
 /// Checks the command once, before any record is read, and gives advice on common mistakes such as
 /// `{}` or `$1`. It also makes spool ignore SIGPIPE, and applies --grace (the time that running
 /// commands get after a signal). Fails with Errc::kUsage for an empty command or a shell syntax
-/// error.
+/// error, and with Errc::kIo if bash is missing.
 [[nodiscard]] Result<void> prepare_program(const GroupOptions& options,
                                            const EngineContext& engine);
 
@@ -142,7 +137,7 @@ class Command final : public Process {
   [[nodiscard]] Result<void> capture_output();
   [[nodiscard]] bool awaits_late_output();
   void terminate();
-  void read_stage_statuses();
+  void apply_report();
   void relay_errors();
 
   CommandLauncher& launcher_;
@@ -155,7 +150,7 @@ class Command final : public Process {
   int unread_fd_ = -1;
   int output_fd_ = -1;
   int errors_fd_ = -1;  ///< With --dead-letter, standard error passes through this pipe.
-  UniqueFd statuses_;   ///< The failed stages of a pipeline write their statuses to this file.
+  UniqueFd report_;     ///< The shell's prelude writes each failure to this file.
   /// The input is a file whose access time was zeroed, to detect a read.
   bool shows_access_ = false;
   bool is_wide_ = false;                 ///< widen_pipes() has succeeded.

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "engine/consume/offsets_file.h"
 #include "engine/programs/failure_hints.h"
+#include "engine/programs/shell/shell_command.h"
 #include "format/escapes.h"
 #include "format/values.h"
 #include "runtime/engine_context.h"
@@ -38,8 +39,8 @@ Result<PartitionOffsets> parse_external_offsets(std::string_view text) {
 GroupOptions with_offsets_command(GroupOptions options) {
   options.exec = options.offsets_from;
   options.run.clear();
-  // Commands that were written for a job with --pipe may rely on its shell.
-  if (options.pipe) options.run = {"bash", "--norc", "-c", options.exec.value_or("")};
+  // A job with --run must also work without bash.
+  if (!has_bash()) options.run = {"sh", "-c", options.exec.value_or("")};
   options.pipe = false;
   return options;
 }

@@ -25,6 +25,8 @@ namespace spool {
 /// offset.
 [[nodiscard]] std::string skip_hint(const ConsumeOptions& options, const InputPlace& record,
                                     std::int64_t kept_jobs);
+/// Appends a hint on how to skip a record, but keeps the hint to allow a stage's failure last.
+void add_skip_hint(Hints& hints, std::string hint);
 /// Adds a hint on how to skip the failed record in produce or replay with --resume, unless `hints`
 /// has one. No spool command moves a resume file's position. So the hint is to delete the record,
 /// or to run once with a stand-in program such as `[ $SPOOL_OFFSET = 7 ]`, which succeeds only for

@@ -41,8 +41,9 @@ struct CommandEnd {
   bool interrupted = false;  ///< A signal for spool reached the command too, or made spool stop it.
   std::string errors = {};   ///< With --dead-letter, it holds the last 2 KiB of standard error.
   // These describe a shell pipeline such as `a | b`, whose stages are `a` and `b`.
-  std::string stage = {};  ///< It names the stage that `status` is from, if that is known.
-  Hints hints = {};        ///< They belong to the error about this run.
+  std::string stage = {};       ///< It names the stage that `status` is from, if that is known.
+  Hints hints = {};             ///< They belong to the error about this run.
+  bool found_no_match = false;  ///< `status` seems to be the 1 of a final grep or diff.
 };
 
 /// The caller may first supply the whole input, with either set_input_file() or write_ahead(). It

@@ -5,7 +5,7 @@
 
 echo job | spool produce one
 for command in 'echo "$1"' ': ${2}' 'echo "$@"' 'awk "{print $1}"' 'set -eu; : "${1-}"' \
-	'f() { :; }; f $1' ': "$(echo $1)"' ': `echo $1`' ": \"it's \$1\"" ': $1; set -- a' \
+	': "$(echo $1)"' ': `echo $1`' ": \"it's \$1\"" ': $1; set -- a' \
 	"$(printf 'cat <<E\n$1\nE')"; do
 	run spool consume one --exec "$command"
 	expect_status 0
@@ -33,7 +33,7 @@ done
 for round in 1 2; do
 	echo "k:$round" | spool produce keyed -K:
 	run spool consume keyed -g total --to totals --pipe 'sort | wc -l; true'
-	if [ "$round" = 1 ]; then expect_err_has 'has keys' pipefail; else expect_ok; fi
+	if [ "$round" = 1 ]; then expect_err_has 'has keys'; else expect_ok; fi
 	run spool consume keyed -g each --to results --batch 2 --exec cat
 	if [ "$round" = 1 ]; then expect_err_has 'has keys'; else expect_ok; fi
 	seq -f %01000g 6000 | spool produce large

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""What the command of --pipe reads, what is printed of its output, and which of its stages are checked."""
+"""What the command of --pipe reads, and what is printed of its output."""
 
 import os
 import signal
@@ -62,31 +62,4 @@ def large_result():
     assert values("out", r"-F '%S\n'") == ["70000000"] * 4
 
 
-def stages():
-    run("seq 3 | spool produce in")
-    for command, fails, advises in (
-            ("cd . && sed '$q3' | sort", True, False),
-            ("set -eu; IFS=,; sed '$q3' | sort # note", True, False),
-            ("false || sed '$q3' | sort;", True, False),
-            ("true | false ||\n sed '$q3' | { echo $?; cat; }", True, True),
-            ("sed '$q3' | sort || cat | cat", False, True),
-            ("cd . && grep x | sort", False, False),
-            ("cat; yes | head -n 1", False, False),
-            ("cat; false && cat | cat", True, False),
-            ("cd . && cat | sed '$q3'", True, False),
-            ("cat; exit 0; false | cat", False, False),
-            ("trap 'echo $? $#' EXIT; cat | cat", False, False),
-            ("cat | (sed '$q3' | sort)", False, True),
-            ('n=$(sed \'$q3\' | sort); echo "$n"', False, True),
-            ('cat; echo $((1 | 2)) "$(false || echo "|")"', False, False),
-            ("set -o pipefail; cat | (sed '$q3' | sort)", True, False)):
-        shell = subprocess.run(["bash", "--norc", "-c", command], input="1\n2\n3\n", capture_output=True, text=True,
-                               check=False)
-        for batch in ("", "--batch 3"):
-            done = run(f"spool consume in {batch} --pipe {quote(command)}", status=int(fails))
-            assert (done.out, "not checked" in done.err) == (shell.stdout, advises), done
-        if advises and "||" not in command:
-            stops("spool consume in --pipe " + quote(done.option("'(set .*pipefail;)'") + command))
-
-
-main(whole_lines, failed_runs, killed, csv_headers, large_result, stages)
+main(whole_lines, failed_runs, killed, csv_headers, large_result)

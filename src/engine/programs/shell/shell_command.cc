@@ -1,0 +1,105 @@
+#include "engine/programs/shell/shell_command.h"
+
+#include <algorithm>
+#include <csignal>
+#include <unistd.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/shell_words.h"
+#include "base/text_file.h"
+#include "engine/programs/shell/command_text.h"
+#include "format/values.h"
+#include "runtime/child.h"
+#include "runtime/status.h"
+
+namespace spool {
+namespace {
+
+constexpr int kBrokenPipeStatus = status::kSignal + SIGPIPE;
+/// This is spool's own last command before the user's, and removes the prelude from the arguments.
+constexpr std::string_view kShiftCommand = "shift";
+
+/// A failed stage in the report. A statement without a pipe is stage 1 of 1.
+struct FailedStage {
+  int status = 0;
+  std::size_t number = 1;
+  std::size_t of = 1;
+  std::string_view last_command;
+};
+
+std::vector<FailedStage> failed_stages_in(std::string_view report) {
+  std::vector<FailedStage> out;
+  // A long report is read only in part, so its last line may be incomplete.
+  for (std::string_view lines = report.substr(0, report.rfind('\n') + 1); !lines.empty();) {
+    std::string_view line = take_field(lines, '\n');
+    const auto statuses = split(take_field(line, ':'), ' ');
+    for (std::size_t i = 0; i < statuses.size(); ++i)
+      if (int code = 0; number(statuses[i], code) && code != 0)
+        out.push_back({code, i + 1, statuses.size(), line});
+  }
+  // SIGPIPE is the reason for a report only if nothing else is, as with pipefail.
+  const auto is_sigpipe = [](const FailedStage& s) { return s.status == kBrokenPipeStatus; };
+  if (!std::ranges::all_of(out, is_sigpipe)) std::erase_if(out, is_sigpipe);
+  return out;
+}
+
+}  // namespace
+
+ShellCommand::ShellCommand(std::string text, bool is_filter, int report_fd)
+    : text_(std::move(text)) {
+  if (!is_filter && text_.find_first_of("|&;(`\n") == std::string::npos) return;
+  const bool reads_status =
+      text_.find("$?") != std::string::npos || text_.find("${?}") != std::string::npos;
+  const auto excused = excused_last_stages(text_);
+  prelude_ = fmt::format(
+      "spool_report_fd={} spool_is_filter={:d} spool_reads_status={:d} spool_searches='{}' "
+      "spool_wrapped='{}' spool_excused={}\n{}",
+      report_fd, is_filter, reads_status, kSearchPrograms, fmt::join(search_words(text_), " "),
+      excused.empty() ? "" : shell_word(fmt::format("|{}|", fmt::join(excused, "|"))),
+      shell_prelude());
+}
+
+/// The prelude is an argument, so that the line numbers in bash's errors are those of the command.
+std::vector<std::string> ShellCommand::words(std::string_view setup) const {
+  if (!reports()) return {"bash", "--norc", "-c", fmt::format("{}{}", setup, text_)};
+  return {"bash", "--norc", "-c", fmt::format("{}eval \"$1\"; {}; {}", setup, kShiftCommand, text_),
+          "bash", prelude_};
+}
+
+void ShellCommand::decide_status(std::string_view report, int shell_status,
+                                 const std::set<int>& preferred, CommandEnd& end) const {
+  const std::vector<FailedStage> failures = failed_stages_in(report);
+  auto chosen =
+      std::ranges::find_if(failures, [&](const auto& f) { return preferred.contains(f.status); });
+  if (chosen == failures.end()) chosen = failures.begin();
+  end.status = failures.empty() ? shell_status : chosen->status;
+  if (end.status == 0 && !report.empty()) end.status = status::kFailure;
+  if (failures.empty()) {
+    const std::string_view last = std::string_view(text_).substr(text_.find_last_of("|&;\n") + 1);
+    end.found_no_match = end.status == 1 && runs_search(last);
+    if (end.found_no_match)
+      end.hints.emplace_back(
+          "if finding no match or a difference is no failure, append '| cat' to the command");
+    return;
+  }
+  // A failure within a stage is reported first, and then again by the shell of its pipeline.
+  const auto stage = std::ranges::find_if(
+      failures, [&](const auto& f) { return f.status == end.status && f.of > 1; });
+  if (stage != failures.end()) end.stage = fmt::format("stage {} of {}", stage->number, stage->of);
+  // The command may have secrets. A hint is shown, but never stored in spool-status.
+  if (chosen->last_command != kShiftCommand)
+    end.hints.push_back(fmt::format("the last command to start was: {}", chosen->last_command));
+  if (std::ranges::any_of(failures, [](const auto& f) { return f.number < f.of; }))
+    end.hints.emplace_back(kAllowStageHint);
+}
+
+bool has_bash() {
+  const std::string path = environment("PATH").value_or("/bin:/usr/bin");
+  return std::ranges::any_of(split(path, ':'), [](std::string_view folder) {
+    return ::access(fmt::format("{}/bash", folder.empty() ? "." : folder).c_str(), X_OK) == 0;
+  });
+}
+
+}  // namespace spool
