@@ -114,6 +114,52 @@ def test_compaction_during_the_load(root):
         equal(cleaner.returncode, 0)
 
 
+def is_waiting(printed):
+    return "waiting for a transaction in the table" in printed.read_text()
+
+
+def test_the_end_is_found_before_the_tables_load(root):
+    _, run = shells(root)
+    run("produce t -K:", text="a:1\n")
+    run("produce in", text='{"n":0,"k":"a"}\n')
+    load = open_transaction(run, [("a", 2)])
+    jobs = []
+    for run.where in ["-d", "log"], run.where:
+        for start in "-o end", f"--reset latest -g g{len(jobs)}":
+            jobs.append(run.start(f"consume in -f -v {start} {JOIN}", f"job{len(jobs)}"))
+    for printed in jobs:
+        eventually("the wait for the table", lambda printed=printed: is_waiting(printed))
+    run("produce in", text='{"n":1,"k":"a"}\n')
+    equal(load.end(commit=True), 0)
+    for printed in jobs:
+        eventually(f"the record in {printed.name}", lambda printed=printed: "[1,2]" in printed.read_text())
+        assert "[0," not in printed.read_text()
+
+
+def test_a_table_that_is_compacted_while_the_job_catches_up(root):
+    run = Shell(root, served=True, local=True, broker=("-c", "log.cleaner.backoff.ms=100"))
+    run("topics create t -p 2 -c cleanup.policy=compact")
+    run("produce t -K: -p 1", text="a:1\n")
+    run("produce in", text='{"n":0,"k":"a"}\n')
+    printed = run.start(f"consume in -f -v {JOIN}", "job")
+    eventually("the first result", lambda: "[0,1]" in printed.read_text())
+    held = open_transaction(run, [("other", 0)])
+    run("produce t -K: -p 1", text="a:2\n")
+    run("produce in", text='{"n":1,"k":"a"}\n')
+    eventually("the wait for the table", lambda: is_waiting(printed))
+    run("produce t -K: -p 1", text="a:3\n")
+    run("topics alter t -c segment.ms=1 -c max.compaction.lag.ms=1 -c min.cleanable.dirty.ratio=0.01 -y")
+
+    def is_compacted():
+        run("produce t -K: -p 1", text="filler:0\n")
+        return run("consume t -p 1 --key a") == ["3"]
+
+    eventually("the compaction", is_compacted)
+    equal(held.end(commit=True), 0)
+    eventually("the second result", lambda: "[1," in printed.read_text())
+    assert "[1,3]" in printed.read_text(), printed.read_text()
+
+
 def test_a_cluster_that_loses_a_node(root):
     os.environ["XDG_STATE_HOME"] = root
     cluster = Cluster(root)
