@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The CPU time of --lookup and --slurpfile beside DuckDB on one thread, and the memory of a table.
+"""The CPU time of --lookup and --slurpfile beside DuckDB on one thread, the memory of a table, and the cost of -f.
 
     joins.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
@@ -71,7 +71,23 @@ class Joins(search.Search):
             self.same(self.path("out"), self.path("small"))
         yield self.row(name, "MB", (peaks[1] - peaks[0]) / run.MB, os.path.getsize(path) / run.MB, "ratio", 2)
 
-    CASES = (("enrich", enrich), ("table-memory", table_memory))
+    def follower(self, name):
+        """The CPU time of a backlog with -f against that without, if input and table have 200 partitions."""
+        rows = 3000
+        for topic, line in ("wide-table", customer), ("wide-orders", lambda n: order(n, n)):
+            Path(self.path(topic)).write_text("".join(map(line, range(rows))), encoding="ascii")
+            self.seconds([self.spool, "-q", "produce", topic, self.path(topic), "--key-from", ".id",
+                          "--partitions", "200"])
+        join = [self.spool, "consume", "wide-orders", "-c", str(rows), "--lookup", "c", "wide-table",
+                "--jq", "$c[.customer_id].name"]
+        times = self.turns(self.runs, partial(self.cpu_ms, [*join, "-f"], self.path("out")),
+                           partial(self.cpu_ms, join, self.path("want")))
+        yield self.row(name, "ms", *times, "ratio", 3)
+        for output in self.path("out"), self.path("want"):
+            self.seconds(["sort", "-o", output, output])
+        self.same(self.path("out"), self.path("want"))
+
+    CASES = (("enrich", enrich), ("table-memory", table_memory), ("follower", follower))
 
 
 if __name__ == "__main__":
