@@ -145,7 +145,7 @@ expect_status 0
 cat <&4 >rest
 exec 4<&-
 finish "$reader" 30
-expect_status 0
+expect_status 1
 missed=$(sed -n 's/^spool: warning: gone-0: \([0-9]*\) records were deleted before they were read, from .*/\1/p' slow.err)
 expect_eq "$(wc -l <big)" $(($(cat first rest | wc -l) + missed)) 'read and missed'
 [ "$missed" -gt 0 ] || fail 'nothing was missed'

@@ -176,8 +176,10 @@ for option in -q --transaction; do
 	loaded a 'in/*.log' "$option"
 	echo b >>in/a.log
 	mv in/a.log old/a.log.1
-	loaded a 'in/*.log' "$option"
+	load 'in/*.log' "$option"
+	expect_status 1
 	expect_err_has "old/a.log.1' is not loaded"
+	loaded a 'in/*.log' "$option"
 	loaded 'a b' 'in/*.log' 'old/a*' "$option"
 done
 

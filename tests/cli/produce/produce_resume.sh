@@ -124,6 +124,8 @@ loaded 1 f -c 1
 cp -p f times
 seq 4 6 >f
 touch -r times f
+load f
+expect_status 1
 loaded '1 4 5 6' f
 
 scene link

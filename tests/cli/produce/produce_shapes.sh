@@ -114,7 +114,8 @@ done
 load '[\n  {\n    "a": 1\n  }\n]\n'
 expect_err_has '--input json'
 load '[\n  {\n    "a": 1\n  }\n]\n' -q
-expect_err_has 'warning: ' '--input json'
+expect_status 5
+expect_err_has '--input json'
 load '{"a":1}\n{"a":2}\n'
 expect_ok
 load "$bom"'{"k":1}\r\n\r\n \n{"k":2}\n' --key-from .k

@@ -176,7 +176,7 @@ def strict():
     run(load)
     Path("in2").unlink()
     stopped = stops(f"{load} --strict", status=5)
-    run(stopped.line.replace(stopped.option("once without (--strict)"), ""))
+    run(stopped.line.replace(stopped.option("once without (--strict)"), ""), status=1)
     stopped.rerun()
     Path("in3.xz").write_bytes(lzma.compress(b"f:5\n"))
     stopped.rerun(status=5).follow()

@@ -22,7 +22,7 @@ FIXTURE = Path(__file__).resolve().with_name("lost_text.state")
 def expect_loss(line):
     for _ in range(2):
         stops(f"{line} --strict", status=5).hint("once without --strict")
-    told = run(f"{line} -q --summary")
+    told = stops(f"{line} -q --summary", status=1)
     assert "warning: " in told.err and '"files_skipped":1' in told.err, told
     expect_none(line)
 

@@ -129,7 +129,7 @@ expect_plan
 cat <&4 >rest
 exec 4<&-
 finish "$reader" 20
-expect_status 0
+expect_status 1
 missed=$(sed -n 's/^spool: warning: gone-0: \([0-9]*\) records were deleted before they were read, from .*/\1/p' slow.err)
 expect_eq 60000 $(($(cat first rest | wc -l) + missed)) 'read and missed'
 [ "$missed" -gt 0 ] || fail 'nothing was missed'
