@@ -36,9 +36,12 @@ ROUTES = {
         lambda topic, key: [("a", hashed(topic + key))],
     '{topic: $topic, key: $key, value: .} | select(.topic == "users") | .topic = "b" | .key |= sha256':
         lambda topic, key: [("b", hashed(key))] if topic == "users" else [],
+}
+# The value may choose the target, so each input needs a job of its own.
+VALUE_ROUTES = {
     '({topic: "a", key: ($topic + $key), value: .}? // {topic: "b", value: .}) | .value.kind = 1':
         lambda topic, key: [("a", topic + key)],
-    # The value chooses the target, and a key always has the same kind of value.
+    # A key always has the same kind of value.
     '{topic: .kind, key: ($topic + $key), value: {n}}':
         lambda topic, key: [("ab"[int(key) % 2], topic + key)],
 }
@@ -63,10 +66,11 @@ def test_targets_have_the_last_values_of_a_model(root):
             lines.append(f"{key}:" + ("" if deletes else json.dumps({"n": n, "kind": "ab"[int(key) % 2]})))
             live.pop(key, None) if deletes else live.update({key: n})
         run(f"produce {topic} -K: -Z", text="\n".join(lines))
-    for n, (program, route) in enumerate(ROUTES.items()):
+    for n, (program, route) in enumerate((ROUTES | VALUE_ROUTES).items()):
         run("topics create a b -p 4 -c cleanup.policy=compact")
-        run(f"consume users orders -g g{n} -J --to a --to b --jq '{program}'")
-        equal((program, run.said), (program, ""))
+        for inputs in ["users orders"] if program in ROUTES else rows:
+            run(f"consume {inputs} -g g{n} -J --to a --to b --jq '{program}'")
+            equal((program, run.said), (program, ""))
         want = {"a": {}, "b": {}}
         for topic, live in rows.items():
             for key, value in live.items():
@@ -171,6 +175,7 @@ def test_deletions_pass_where_and_bypass_the_command(root):
                                      f"--stream --exec '{copy}'", f"--stream -j 2 --exec '{copy}'",
                                      f"--stream --tagged -j 2 --exec '{copy}'"]):
             for target, job in (f"a{n}", f"consume rows -g g{n} --to"), (f"b{n}", "replay rows --speed max --to-topic"):
+                run(f"topics create {target}")  # A compacted one would refuse the filter.
                 run(f"{job} {target} --where '.kind == 1' {program}")
                 equal((SEED, job, program, run.said, table(run, target)), (SEED, job, program, "", want))
         for n, program in enumerate(["-K: --exec cat", "-J --exec cat", "--pipe cat", "--key-from .n"]):

@@ -38,8 +38,8 @@ def check(seed, cluster):
     topic, here = f"t{seed}", ("-d", f"source{seed}")
     there, to = (cluster, "--to-bootstrap-server") if seed % 2 else (("-d", f"target{seed}"), "--to-dir")
     compacts = [rng.random() < 0.3, not seed % 2 and rng.random() < 0.3]
-    for where, compact in zip((here, there), compacts, strict=True):
-        spool("topics", "create", topic, *where, "-p", PARTITIONS, *["-c", "cleanup.policy=compact,delete"] * compact)
+    for where in here, there:
+        spool("topics", "create", topic, *where, "-p", PARTITIONS)
     filters = rng.choice([[()], [("--grep", "[02468]$")], [(), ("--grep", "[0-4]$")]])
     changes_rarely = rng.random() < 0.5
     shared, trimmed = rng.random() < 0.4, rng.random() < 0.3
@@ -55,6 +55,9 @@ def check(seed, cluster):
 
     step = 0
     copy()
+    # Only a job that has begun may filter between compacted topics.
+    for where in itertools.compress((here, there), compacts):
+        spool("topics", "alter", topic, *where, "-c", "cleanup.policy=compact,delete", "-y")
     for step in range(STEPS):
         produce(here, "v")
         offsets.update((value, offset) for offset, value in records(topic, here))
