@@ -20,10 +20,12 @@ bool BacklogMerge::is_needed(const std::vector<PartitionReader*>& readers) {
          }) > 1;
 }
 
-BacklogMerge::BacklogMerge(Consumer& consumer, const std::vector<PartitionReader*>& readers)
+BacklogMerge::BacklogMerge(Consumer& consumer, const std::vector<PartitionReader*>& readers,
+                           TimeMerge::TimeOf time_of)
     : consumer_(consumer),
       readers_(readers),
       merge_(readers, {}, TimeMerge::Ties::kLowerPartition, Access::kBacklog) {
+  merge_.time_of = std::move(time_of);
   for (PartitionReader* reader : readers) {
     reader->close();
     if (reader->end == kNoLimit)

@@ -19,7 +19,8 @@ class BacklogMerge {
   /// Whether more than one of the readers has a backlog.
   [[nodiscard]] static bool is_needed(const std::vector<PartitionReader*>& readers);
   /// Closes the readers, and gives each an `end` if it has none.
-  BacklogMerge(Consumer& consumer, const std::vector<PartitionReader*>& readers);
+  BacklogMerge(Consumer& consumer, const std::vector<PartitionReader*>& readers,
+               TimeMerge::TimeOf time_of = {});
 
   /// The reader that stands at the next record. Null if the merge is done() or stalled(), and after
   /// every few megabytes, so that the caller can do its periodic work.

@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -17,11 +18,15 @@ class TimeMerge {
  public:
   /// If given, only the records that it accepts decide the order. The others come without waiting.
   using Matches = std::function<bool(const PartitionReader&)>;
+  /// Gives the time that orders the reader's record. A record without one comes without waiting.
+  using TimeOf = std::function<std::optional<TimestampMs>(const PartitionReader&)>;
   /// Which of two records with the same timestamp comes first.
   enum class Ties : std::uint8_t { kLowerPartition, kFartherFromEnd };
   /// With Access::kBacklog, the readers are closed, and begin at their position() instead.
   TimeMerge(const std::vector<PartitionReader*>& readers, Matches matches, Ties ties,
             Access access = Access::kMerged);
+
+  TimeOf time_of;  ///< If it is set before the first next(), it replaces the records' timestamps.
 
   /// The reader that stands at the next record; null at the end, or if one is awaited().
   [[nodiscard]] Result<PartitionReader*> next();
@@ -60,6 +65,7 @@ class TimeMerge {
     Head head{reader.time(), 0, &reader};
     if (ties_ == Ties::kFartherFromEnd)
       head.to_end = reader.fetcher->last_stable - head.record.offset;
+    if (time_of) head.record.timestamp = time_of(reader).value_or(kAtOnce);
     if (matches_ && !matches_(reader)) head.record.timestamp = kAtOnce;
     return head;
   }

@@ -45,7 +45,7 @@ Result<void> StageMerge::update(Sink& sink) {
     mixes = mixes || sink.mixes(p);
   }
   if (!mixes || !BacklogMerge::is_needed(readers)) return {};
-  merge_.emplace(consumer_, readers);
+  merge_.emplace(consumer_, readers, time_of_);
   for (const PartitionReader* reader : readers)
     merged_ids_.insert(static_cast<const ConsumedPartition*>(reader)->id);
   return {};

@@ -18,8 +18,9 @@ namespace spool {
 /// thread-safe.
 class StageMerge {
  public:
-  StageMerge(Consumer& consumer, Subscription& subscription)
-      : consumer_(consumer), subscription_(subscription) {}
+  /// `time_of` may replace the records' timestamps.
+  StageMerge(Consumer& consumer, Subscription& subscription, TimeMerge::TimeOf time_of = {})
+      : consumer_(consumer), subscription_(subscription), time_of_(std::move(time_of)) {}
 
   /// Ends the merge if the sink has rewound a partition, so that update() begins another. Call it
   /// before Subscription::poll(), which reopens such partitions.
@@ -44,6 +45,7 @@ class StageMerge {
 
   Consumer& consumer_;
   Subscription& subscription_;
+  const TimeMerge::TimeOf time_of_;
   std::optional<BacklogMerge> merge_;
   std::set<int> merged_ids_;
   int newest_id_ = -1;  ///< This is the highest id of an assignment that update() has seen.

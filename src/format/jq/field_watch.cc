@@ -72,7 +72,7 @@ FieldWatch::FieldWatch(Program& program, JsonQuery::Job& job) : program_(program
       continue;
     }
     node->watched->is_optional = is_optional;
-    if (program.role > JsonQuery::Role::kFilter) continue;  // it fails without its field
+    if (!program.passes_absent) continue;  // it fails without its field
     named_.push_back(node);
     if (is_optional) continue;
     node->watched->bit = bit;
