@@ -38,6 +38,7 @@ Result<void> ProgramDriver::start(Job job) {
   // No topic has matched yet, and another attempt follows once one has.
   if (job.partitions.empty()) return {};
   rules_ = std::move(job.rules);
+  rules_.saves_position = resume_file() != nullptr && resume_file()->options.is_users;
   CheckpointedOutput::Targets targets{{},
                                       job.dead_letters,
                                       job.dead_letter_producer,

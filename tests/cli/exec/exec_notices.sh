@@ -130,17 +130,17 @@ expect_out ''
 load --summary
 expect_err_has '"lost":2'
 
-# Unread input is a loss, unless head leaves it.
+# Without a saved position, unread input is a loss, unless head leaves it.
 seq 5 | spool produce unread
 for batch in '' --batch=9; do
-	set -- spool consume unread -g "unread$batch" --to "rest${batch#*=}" ${batch:+"$batch"} --pipe 'echo x'
+	set -- spool consume unread ${batch:+"$batch"} --pipe 'echo x'
 	run "$@" --strict
 	expect_status 5
 	expect_err_has 'read only' --strict
 	run "$@" -q --summary
 	expect_status 0
 	expect_err_has 'warning: ' '"files_skipped":1'
-	expect_eq x "$(spool consume "rest${batch#*=}")"
+	expect_out 'x\n'
 done
 run spool consume unread --strict --pipe 'head -n 0'
 expect_ok

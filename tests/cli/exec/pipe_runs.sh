@@ -50,7 +50,7 @@ for job in 'produce failed a.log --resume p.state' 'consume in -g g --to failed'
 	set -- spool $job --pipe
 	run "$@" 'set -o pipefail; cat | diff /dev/null - | wc -l'
 	expect_status 1
-	expect_err_has 'stage 2 of 3' '{ diff /dev/null - || [ $? = 1 -o $? = 141 ]; }'
+	expect_err_has 'stage 2 of 3' '{ a || true; } | b'
 	for command in 'no-such-program | cat' 'grep -E "(" | cat' 'grep 1 <missing' 'cat; kill -PIPE $$'; do
 		run "$@" "$command"
 		expect_status 1
@@ -61,9 +61,8 @@ for job in 'produce failed a.log --resume p.state' 'consume in -g g --to failed'
 done
 stored failed '4 4 4'
 run spool consume in --pipe 'false | wc -l; wc -l'
-expect_status 0
-expect_out '0\n3\n'
-expect_err_has 'not checked'
+expect_status 1
+expect_out '0\n'
 
 # A damaged file gives no total of its first part.
 seq 300000 | gzip | head -c 400000 >cut.gz
@@ -74,7 +73,7 @@ stored cut ''
 
 # Unread input is reported, and ends an endless pipe.
 seq 500000 >many
-run spool produce heads many --resume heads.state --pipe 'sed q'
+run spool produce heads many --pipe 'sed q'
 expect_err_has 'read only'
 yes | spool produce heads --pipe 'head -n 2' 2>err
 stored heads '1 y y'
