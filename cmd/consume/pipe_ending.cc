@@ -10,6 +10,7 @@
 #include "backend/signals.h"
 #include "base/long_wait.h"
 #include "cli/console.h"
+#include "runtime/stdout_backlog.h"
 
 namespace spool {
 namespace {
@@ -25,6 +26,8 @@ constexpr std::size_t kPlacesShownMax = 4;
 }  // namespace
 
 std::int64_t await_pipe_reader(SinkContext& context, bool at_end, std::int64_t& stalled_ms) {
+  const WatchedPipe* const pipe = context.output.pipe();
+  const bool has_backlog = pipe != nullptr || stdout_is_unix_socket();
   std::int64_t before = -1;
   int pause_ms = 1;
   std::optional<LongWait> waiting;
@@ -33,14 +36,14 @@ std::int64_t await_pipe_reader(SinkContext& context, bool at_end, std::int64_t& 
     const bool gone = context.delivery.reader_gone();
     const std::int64_t taken = context.delivery.taken();
     const std::int64_t left = context.committer.untaken(at_end);
-    if (left == 0 || context.output.pipe() == nullptr || gone) return left;
+    if (left == 0 || !has_backlog || gone) return left;
     if (context.output.failed() && taken >= context.output.written())
       return context.committer.untaken(at_end);
     if (std::exchange(before, taken) != taken) since = steady_ms();
     // A reader that has begun is busy with a record. Any other may be waiting for spool to exit,
-    // if the pipe can hold all the output.
+    // if the pipe can hold all the output. A socket does not show whether its reader has begun.
     const bool may_await_exit =
-        taken <= 0 && context.output.bytes() <= context.output.pipe()->capacity();
+        pipe != nullptr && taken <= 0 && context.output.bytes() <= pipe->capacity();
     const auto& timeout = context.engine.timeout_ms;
     const std::int64_t limit = pending_signal() != 0 ? kPipeStallSignalMs
                                : may_await_exit      ? std::max(kPipeStallMs, timeout.value_or(0))

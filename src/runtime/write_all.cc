@@ -11,6 +11,7 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "runtime/output.h"
+#include "runtime/stdout_backlog.h"
 
 namespace spool {
 namespace {
@@ -66,9 +67,7 @@ bool write_rest(int fd, std::string_view text, std::atomic<std::int64_t>* writte
   return true;
 }
 
-}  // namespace
-
-bool write_all(int fd, std::string_view text, std::atomic<std::int64_t>* written) {
+bool write_whole(int fd, std::string_view text, std::atomic<std::int64_t>* written) {
   while (!text.empty()) {
     if (pending_signal() != 0 && !is_file(fd)) return write_rest(fd, text, written);
     const ssize_t n = ::write(fd, text.data(), text.size());
@@ -83,6 +82,16 @@ bool write_all(int fd, std::string_view text, std::atomic<std::int64_t>* written
       return false;
     }
   }
+  return true;
+}
+
+}  // namespace
+
+bool write_all(int fd, std::string_view text, std::atomic<std::int64_t>* written) {
+  if (fd != STDOUT_FILENO) return write_whole(fd, text, written);
+  ++unfinished_stdout_writes;
+  if (!write_whole(fd, text, written)) return false;
+  --unfinished_stdout_writes;
   return true;
 }
 

@@ -18,6 +18,7 @@
 #include "engine/programs/partition_jobs.h"
 #include "engine/programs/poison_pill_detector.h"
 #include "engine/programs/program_state.h"
+#include "engine/programs/reader_watch.h"
 #include "engine/programs/result_transaction.h"
 #include "engine/programs/runner.h"
 #include "runtime/status.h"
@@ -48,6 +49,7 @@ class ExecRunner final : public Runner {
         options_(context.rules.options),
         launcher_(options_, context.engine, context.scratch_dir),
         results_(context),
+        reader_(context),
         poison_pills_(context),
         log_(context.counters(), context.reporter()) {}
 
@@ -63,10 +65,12 @@ class ExecRunner final : public Runner {
   bool busy(int id) const override;
   void release(int id) override { poison_pills_.leave(id); }
   bool idle() const override {
-    return partitions_.empty() && results_.empty() &&
+    return partitions_.empty() && results_.empty() && reader_.empty() &&
            !(results_.holds_dead_letters() && context_.input.ended());
   }
-  bool working() const override { return !partitions_.empty() || (!idle() && !results_.lingers()); }
+  bool working() const override {
+    return !partitions_.empty() || !reader_.empty() || (!idle() && !results_.lingers());
+  }
   std::int64_t finished_ahead() const override {
     std::int64_t records = results_.staged_records();
     for (const auto& [id, partition] : partitions_)
@@ -116,6 +120,7 @@ class ExecRunner final : public Runner {
   Result<void> check_input_was_read(Job& job);
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, PartitionJobs& partition);
+  Result<void> complete_taken();
   void report_slow_front(PartitionJobs& partition);
   bool will_repeat(const Job& job) const;
   void warn_of_repeated_jobs(std::int64_t finished) const;
@@ -124,9 +129,13 @@ class ExecRunner final : public Runner {
   /// Returns whether each partition runs one job at a time, so that keys need no tracking.
   bool in_order() const { return !options_.jobs || options_.commits_each || external_offsets_; }
   bool awaits_commit(int id) const;
+  /// A dead letter is committed with its offset, which would pass the results that are unread.
+  bool awaits_reader(const Job& front) const {
+    return front.failure ? !reader_.empty() : reader_.is_behind();
+  }
   bool may_complete(const Job& front) const {
     const bool has_final_result = front.stage == Stage::kDone && !front.outcome_unknown;
-    return has_final_result && !results_.full() && results_.accepts();
+    return has_final_result && !results_.full() && results_.accepts() && !awaits_reader(front);
   }
   Result<void> validate_output(int id, PartitionJobs& partition, Job& job);
   Result<void> refuse_output(Job& job, Error why);
@@ -137,6 +146,7 @@ class ExecRunner final : public Runner {
   const GroupOptions& options_;
   CommandLauncher launcher_;
   ResultTransaction results_;
+  ReaderWatch reader_;
   PoisonPillDetector poison_pills_;
   JobLog log_;
   ExternalOffsets* const external_offsets_ = context_.external_offsets;
@@ -270,6 +280,7 @@ void ExecRunner::count_failure(Job& job) {
 
 /// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
 bool ExecRunner::busy(int id) const {
+  if (reader_.has(id)) return true;
   const auto found = partitions_.find(id);
   if (results_.has(id) || found == partitions_.end()) return results_.has(id);
   const PartitionJobs& partition = found->second;
@@ -286,8 +297,9 @@ bool ExecRunner::busy(int id) const {
 
 bool ExecRunner::awaits_commit(int id) const {
   return options_.commits_each &&
-         (options_.state ? !results_.empty()
-                         : results_.has(id) || context_.output.has_uncommitted_release(id));
+         (options_.state
+              ? !results_.empty()
+              : results_.has(id) || reader_.has(id) || context_.output.has_uncommitted_release(id));
 }
 
 /// A new job is ready when it is full, or its partition has no more records and --linger is over.
@@ -386,7 +398,7 @@ Result<void> ExecRunner::start_jobs() {
     if (running_ >= (cautious ? 1 : commands_max()) || steady_ns() < next_start_ns_) break;
     PartitionJobs& partition = partitions_.at(id);
     if (!context_.input.find(id) ||
-        (cautious && (!results_.empty() || job != &partition.jobs.front())))
+        (cautious && (!results_.empty() || !reader_.empty() || job != &partition.jobs.front())))
       continue;
     TRY_ASSIGN(const bool ready, state_ ? state_->prepare_file() : true);
     if (!ready) break;
@@ -402,9 +414,9 @@ Result<void> ExecRunner::start_jobs() {
   return {};
 }
 
-/// Handles a command that has succeeded without reading all its input. That is allowed, but `read`
-/// in place of `while read` must not lose a batch, so if --exec stopped exactly at the end of a
-/// record, the rest goes to the next command.
+/// Handles a command that has succeeded without reading all its input. A single record may be left
+/// unread. If --exec has stopped exactly at the end of a record, as `read` in place of `while read`
+/// does, the rest goes to the next command.
 Result<void> ExecRunner::check_input_was_read(Job& job) {
   const std::int64_t count = job.count();
   const std::size_t heading = job.text().size() - job.input().size();
@@ -591,7 +603,8 @@ Result<void> ExecRunner::complete_front(int id, PartitionJobs& partition) {
         if (job_cache_ != nullptr && is_bad_record(added.error())) job_cache_->discard(job.at);
         return results_.fail_permanently(added.error());
       }
-    results_.complete(id, job.at, job.next(), job.count());
+    if (!reader_.defer({id, job.at, job.next(), job.count()}))
+      results_.complete(id, job.at, job.next(), job.count());
   }
   job.advance();
   job.schedule(Stage::kWaiting);
@@ -602,11 +615,29 @@ Result<void> ExecRunner::complete_front(int id, PartitionJobs& partition) {
   return {};
 }
 
+/// Completes the records whose printed results the reader of standard output has taken.
+Result<void> ExecRunner::complete_taken() {
+  using enum ReaderWatch::Runs;
+  auto polled = reader_.poll(running_ > 0          ? kRunning
+                             : partitions_.empty() ? kSucceeded
+                                                   : kUnfinished);
+  while (results_.accepts()) {
+    const auto taken = reader_.next_taken();
+    if (!taken) break;
+    if (context_.input.find(taken->id)) {
+      results_.complete(taken->id, taken->at, taken->next, taken->count);
+    } else {
+      context_.input.give_back(taken->count);
+    }
+  }
+  return polled;
+}
+
 /// Asks --offsets-from before a failed job runs again or is dead-lettered, and skips the records
 /// that the user's store has all the same.
 Result<void> ExecRunner::resolve_unknown_outcome(int id, PartitionJobs& partition) {
   Job& job = partition.jobs.front();
-  if (!job.outcome_unknown || pending_signal() != 0) return {};
+  if (!job.outcome_unknown || pending_signal() != 0 || reader_.has(id)) return {};
   const bool awaits_retry = job.stage == Stage::kWaiting && job.due_ms > steady_ms();
   if (awaits_retry || job.stage == Stage::kSignalled) return {};
   const auto own = external_offsets_->ask();
@@ -665,6 +696,7 @@ Result<void> ExecRunner::collect() {
     if (result) result = done;
   };
   launcher_.relay_daemons();
+  keep_first_error(complete_taken());
   for (auto& [id, partition] : partitions_) {
     const std::int64_t now = steady_ms();
     partition.retrying = 0;
@@ -700,7 +732,8 @@ Result<void> ExecRunner::collect() {
   }
   keep_first_error(log_.flush());
   std::erase_if(partitions_, [](const auto& partition) { return partition.second.jobs.empty(); });
-  const bool only_failures_wait = partitions_.empty() && results_.holds_dead_letters();
+  const bool only_failures_wait =
+      partitions_.empty() && reader_.empty() && results_.holds_dead_letters();
   const bool may_go_on = result && results_.accepts() && pending_signal() == 0;
   if (only_failures_wait && may_go_on && context_.input.is_exhausted())
     keep_first_error(results_.end_failure_streak());
@@ -713,12 +746,14 @@ void ExecRunner::prepare_wait(WaitSet& wait) {
   launcher_.prepare_wait(wait);
   if (working()) wait.at_most(kJobPollMs);
   results_.prepare_wait(wait, caught_up());
+  reader_.prepare_wait(wait);
   if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
   const std::int64_t now = steady_ms();
   for (const auto& [id, partition] : partitions_) {
     const Job& front = partition.jobs.front();
     if (front.stage == Stage::kUnparsed) wait.at_most(0);
-    if (front.stage == Stage::kDone && !front.outcome_unknown && results_.accepts())
+    if (front.stage == Stage::kDone && !front.outcome_unknown && results_.accepts() &&
+        !awaits_reader(front))
       wait.at_most(0);
     for (const auto& [serial, job] : partition.unblocked) {
       if (job->running()) job->command->prepare_wait(wait, true, false);
@@ -748,7 +783,8 @@ Result<void> ExecRunner::finish(bool clean) {
     const bool may_start_jobs = started && in_group && pending_signal() == 0;
     const bool pending =
         may_start_jobs && results_.accepts() && std::ranges::any_of(partitions_, goes_on);
-    if (running_ == 0 && !pending) break;
+    const bool awaits_taking = !reader_.empty() && results_.accepts();
+    if (running_ == 0 && (reader_.failed() || (!pending && !awaits_taking))) break;
     WaitSet wait;
     prepare_wait(wait);
     wait.wait();
@@ -763,7 +799,8 @@ Result<void> ExecRunner::finish(bool clean) {
     result = stops_.begin()->second;
   const auto finished = results_.finish();
   if (result) result = finished;
-  const bool all_is_committed = finished && results_.accepts();
+  const bool all_is_committed = finished && results_.accepts() && reader_.empty();
+  context_.input.give_back(reader_.clear());
   for (const auto& [id, partition] : partitions_)
     if (const Job& job = partition.jobs.front();
         job.fails_alone && all_is_committed && context_.input.find(id) && !context_.failed_record)

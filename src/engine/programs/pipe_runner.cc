@@ -18,6 +18,7 @@
 #include "engine/programs/failure_hints.h"
 #include "engine/programs/job_log.h"
 #include "engine/programs/pipe_feed.h"
+#include "engine/programs/reader_watch.h"
 #include "engine/programs/result_transaction.h"
 #include "engine/programs/runner.h"
 #include "format/human_numbers.h"
@@ -38,6 +39,7 @@ class PipeRunner final : public Runner {
         options_(rules_.options),
         launcher_(options_, context.engine, context.scratch_dir),
         results_(context),
+        reader_(context),
         log_(context.counters(), context.reporter()) {}
 
   Result<void> resolve_commit() override {
@@ -68,7 +70,7 @@ class PipeRunner final : public Runner {
   enum class Phase : std::uint8_t {
     kIdle,        ///< There is no run. The first record starts one.
     kAccepting,   ///< The run gets records, and its command may be running already.
-    kClosed,      ///< The run has all its records. Its command runs, or waits for a retry.
+    kClosed,      ///< The run has all its records. It waits for its command or its reader.
     kCommitting,  ///< The command has succeeded. kIdle follows the commit.
   };
   /// Describes a partition's records in the run.
@@ -131,6 +133,7 @@ class PipeRunner final : public Runner {
   const GroupOptions& options_;
   CommandLauncher launcher_;
   ResultTransaction results_;
+  ReaderWatch reader_;
   JobLog log_;
   Phase phase_ = Phase::kIdle;
   std::optional<Run> run_;  ///< It is set in every phase but kIdle.
@@ -213,6 +216,7 @@ void PipeRunner::drop_run() {
   if (phase_ != Phase::kCommitting) {
     run_->command.reset();
     results_.discard();
+    reader_.clear();
     context_.input.give_back(run_->records);
   }
   context_.input.hold_partitions(false);
@@ -280,8 +284,12 @@ Result<void> PipeRunner::on_end(CommandEnd end) {
   TRY(run.command->capture_status());
   const Outcome outcome = outcome_of(end, options_, context_.stopping());
   run.succeeded = outcome == Outcome::kDone;
-  if (run.succeeded)
-    return options_.to ? parse_output(true) : print_captured_output(*run.command, rules_.raw);
+  if (run.succeeded && options_.to) return parse_output(true);
+  if (run.succeeded) {
+    TRY(print_captured_output(*run.command, rules_.raw));
+    reader_.defer({});
+    return {};
+  }
   const Attempts::Action action = run.attempts.count(outcome, options_);
   const std::string why =
       describe_failure(end, options_, run.attempts.failures, context_.stdout_closed());
@@ -360,7 +368,9 @@ Result<void> PipeRunner::step() {
   if (!run_->command && has_enough_input && steady_ms() >= run_->due_ms && pending_signal() == 0)
     TRY(start());
   if (run_->command && !run_->succeeded) TRY(pump());
-  if (phase_ != Phase::kClosed || !run_->succeeded) return {};
+  TRY(reader_.poll(run_->succeeded ? ReaderWatch::Runs::kSucceeded : ReaderWatch::Runs::kRunning));
+  const bool is_taken = reader_.empty() || reader_.next_taken();
+  if (phase_ != Phase::kClosed || !run_->succeeded || !is_taken) return {};
   TRY(complete());
   return commit();
 }
@@ -382,6 +392,7 @@ void PipeRunner::prepare_wait(WaitSet& wait) {
       wait.at_most(ms > 0 ? ms : kPipePollMs);
     return;
   }
+  reader_.prepare_wait(wait);
   wait.at_most(phase_ == Phase::kCommitting ? Committer::kPipeTickMs : kPipePollMs);
   if (run_->command && !run_->succeeded)
     run_->command->prepare_wait(wait, run_->feed.unwritten() > 0, options_.to.has_value());
