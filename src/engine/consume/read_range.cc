@@ -222,4 +222,14 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
   return {};
 }
 
+Offset next_record_offset(PartitionReader& reader, const ConsumeOptions& options) {
+  const Offset position = reader.position();
+  // Damage beyond the last record is for the next run to report, as is any error here.
+  if (!reader.is_open() || reader.finished || !reader.between_batches() || options.skip_damaged)
+    return position;
+  const auto found = reader.next();
+  if (!found) return position;
+  return *found ? reader.record().offset : reader.position();
+}
+
 }  // namespace spool

@@ -59,4 +59,9 @@ struct RangeQuery {
                                           const std::vector<PartitionReader*>& readers,
                                           RangeQuery query);
 
+/// Returns the offset to save for a reader that stops after the records that it has returned. That
+/// is beyond the transaction markers and aborted records that follow them, whose deletion a later
+/// run would take for a loss. It may read the next record, so the reader must not be used again.
+[[nodiscard]] Offset next_record_offset(PartitionReader& reader, const ConsumeOptions& options);
+
 }  // namespace spool

@@ -22,6 +22,17 @@ constexpr std::int64_t kRecordsPerPoll = 256;
 constexpr std::int64_t kBytesPerCount = 128;
 constexpr double kAnnouncedSeconds = 5;
 
+/// Ends a run that has reached -c, and returns true. A later run with a higher count must not take
+/// the deletion of the markers that follow the last records for a loss.
+bool pass_markers_after_count(ReplaySources& sources, const ConsumeOptions& options) {
+  if (!options.keeps_position) return true;
+  for (ReplaySource& s : sources)
+    // A merge may have left the reader at a record that is not replayed.
+    if (s.done > s.start && (s.finished || s.position() == s.done))
+      sources.advance_to(s, next_record_offset(s, options));
+  return true;
+}
+
 }  // namespace
 
 void ReplayLoop::announce_pace(const Reporter& reporter) {
@@ -161,7 +172,7 @@ Result<bool> ReplayLoop::run(bool merged) {
     TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
     if (flow == Flow::kStop) return false;
   }
-  if (count_reached()) return true;
+  if (count_reached()) return pass_markers_after_count(sources_, options_.read);
   // The last records may have come from a new topic of the same name.
   if (const auto deleted = from.consumer->deleted_topics(true); !deleted.empty())
     return fail(topic_deleted(*deleted.begin()));
@@ -192,7 +203,7 @@ Result<bool> ReplayLoop::follow(ReplayFollower& follower, bool merged) {
     if (!awaits_topics && std::ranges::all_of(sources_, &ReplaySource::finished)) break;
     if (auto goes_on = follower.wait(caught_up); goes_on != true) return goes_on;
   }
-  return true;
+  return count_reached() ? pass_markers_after_count(sources_, options_.read) : true;
 }
 
 }  // namespace spool

@@ -105,7 +105,9 @@ Result<void> VerbatimCopy::cross_gap(PartitionReader& source) {
     const Error gap{Errc::kConflict, 0,
                     fmt::format("{} in '{}' ends at offset {}, but the source starts at {}",
                                 place.name(), store_.root(), end_.value(), start.value())};
-    if (const auto counted = consumer_.options.lose(source.name(), end_, start, {}); !counted)
+    if (const auto counted =
+            consumer_.options.lose(source.name(), end_, std::min(start, source.until), {});
+        !counted)
       return fail(gap.code, gap.context, counted.error().hints);
     gap_ = gap.with_hint(
         "the copy continues after that gap; copy more often, or raise the source's retention");
@@ -202,7 +204,7 @@ Result<bool> VerbatimCopy::copy_opened(PartitionReader& source, const TopicInfo&
     if (lacks_earlier && (continues || topic.id == to.id))
       tell_of_earlier(source, to, view.log_start);
     TRY(continues);
-    if (end_ < source.fetcher->log_start) TRY(cross_gap(source));
+    if (end_ < std::min(source.fetcher->log_start, source.until)) TRY(cross_gap(source));
     TRY(remove_provisional_markers(store_.env(), appender_->appender(), end_));
     writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
     from = std::max(end_, source.fetcher->log_start);
