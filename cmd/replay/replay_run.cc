@@ -20,6 +20,7 @@
 #include "engine/replay/print_sink.h"
 #include "engine/replay/replay_attempt.h"
 #include "engine/replay/replay_loop.h"
+#include "engine/replay/replay_overlap.h"
 #include "io/posix_fs.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
@@ -398,8 +399,7 @@ Result<ReplayAttempt::Outcome> ReplayCommand::store(ReplaySources& sources,
   writing.resume = options_.resume;
   writing.brings_times = true;
   if (writing.resume && !options_.verbatim)
-    writing.resume->likeness =
-        std::bind_front(overlap_of_replay, ends.topics, writing.resume->identity);
+    writing.resume->likeness = ReplayOverlap(ends, options_);
   if (!ends.topics.empty())
     writing.transactional_label = options_.to_topic.value_or(ends.topics.front().name);
   writing.codec = read.group.codec;

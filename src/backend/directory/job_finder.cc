@@ -1,7 +1,6 @@
 #include "backend/directory/job_finder.h"
 
 #include <algorithm>
-#include <filesystem>
 
 #include <fmt/format.h>
 
@@ -52,7 +51,6 @@ class JobFinder {
 
  private:
   Result<CheckpointSearch> search(const ResumeFile& file, const Reporter& reporter);
-  Result<bool> has_current_target(const JobFile& saved, const ResumeOptions& options);
   void look_at_cluster(CheckpointSearch& search);
 
   Fs& fs_;
@@ -62,18 +60,6 @@ class JobFinder {
   JobRecordsSource& records_;
   const std::string& target_;
 };
-
-/// A topic that was deleted and created again has another ID.
-Result<bool> JobFinder::has_current_target(const JobFile& saved, const ResumeOptions& options) {
-  for (const auto& [name, id] : saved.targets) {
-    if (!shares_target(JobFile{"", {{name, id}}}, options, target_)) continue;
-    const auto found = records_.topic_id(name);
-    if (!found && found.error().code != Errc::kNotFound && found.error().code != Errc::kDenied)
-      return fail(found.error());
-    if (found && *found == id) return true;
-  }
-  return false;
-}
 
 /// After the records were read, since that may have waited for the failover that decides this.
 void JobFinder::look_at_cluster(CheckpointSearch& search) {
@@ -88,19 +74,10 @@ void JobFinder::look_at_cluster(CheckpointSearch& search) {
       search.silent.insert(copy.node);
 }
 
-/// Fills in what choose_checkpoint() needs to recognize the job of `file`, which is missing.
-void compare_with_job(CheckpointCopy& copy, const ResumeFile& file) {
-  const ResumeOptions& job = file.options;
-  const std::string& path = copy.file.resume_path;
-  if (!job.likeness ||
-      std::filesystem::path(path).filename() != std::filesystem::path(job.path).filename())
-    return;
-  const auto state = parse_resume_state(copy.file.checkpoint, path, job.kind);
-  if (!state) return;
-  copy.overlap = job.likeness(*state);
-  // An empty file has no checkpoint. It may be this job's new one, behind a link.
-  const auto found = file.fs().stat(path);
-  copy.was_file_deleted = found ? found->size == 0 : found.error().code == Errc::kNotFound;
+/// Fills in what choose_checkpoint() needs to recognize `job`, whose resume file is missing.
+void compare_with_job(CheckpointCopy& copy, const ResumeOptions& job) {
+  if (const auto state = parse_resume_state(copy.file.checkpoint, copy.file.resume_path, job.kind))
+    copy.overlap = overlap_with_job(copy, *state, job);
 }
 
 Result<CheckpointSearch> JobFinder::search(const ResumeFile& file, const Reporter& reporter) {
@@ -119,13 +96,14 @@ Result<CheckpointSearch> JobFinder::search(const ResumeFile& file, const Reporte
         all.push_back(CheckpointCopy::of_file(name, std::move(saved)));
   for (auto& [job, record] : std::move(records).value_or(ReplicatedJobs()))
     all.push_back(CheckpointCopy::of_record(job, std::move(record)));
+  const auto topic_id = std::bind_front(&JobRecordsSource::topic_id, &records_);
   for (CheckpointCopy& copy : all) {
     // An offer waits for a topic that is not restored yet.
     bool applies = shares_target(copy.file, file.options, target_);
     if (applies && copy.place != CheckpointCopy::Place::kOffer) {
-      TRY_ASSIGN(applies, has_current_target(copy.file, file.options));
+      TRY_ASSIGN(applies, has_current_target(copy.file, file.options, target_, topic_id));
     }
-    if (applies && !file.loaded()) compare_with_job(copy, file);
+    if (applies && !file.loaded()) compare_with_job(copy, file.options);
     if (applies) out.copies.push_back(std::move(copy));
   }
   look_at_cluster(out);

@@ -14,6 +14,7 @@
 #include "backend/resume/job_mirror.h"
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
+#include "log/cluster_member.h"
 #include "log/deletion/remove_segments.h"
 #include "store/commit_count.h"
 
@@ -264,10 +265,37 @@ Result<std::optional<JobOffer>> choose_offer(Store& store, ResumeFile& file,
   return std::optional(std::move(offer));
 }
 
+/// Returns whether this directory, whose path has the hash `here`, is a copy of one that the job
+/// writes to. It then has a mirror that was saved in another directory, or else by this very file.
+/// The nodes of a cluster have different directories, but the same topics.
+bool is_copied_directory(const LogEnv& env, const ResumeFile& file, std::uint64_t here) {
+  const JobFileName name{directory_job(file.state())};
+  auto mirror = JobFile::read(env.fs, name.path(env));
+  if (!mirror || file.is_for_cluster() || is_cluster_node(env)) return false;
+  if (mirror->resume_path == absolute_resume_path(file.options)) return true;
+  const auto state = parse_resume_state(mirror->checkpoint, name.path(env), file.options.kind);
+  return state && std::ranges::any_of(state->facts, [&](const SavedFact& fact) {
+           return fact.kind == SavedFact::Kind::kDirectory && fact.value != here;
+         });
+}
+
 }  // namespace
 
 bool shares_target(const JobFile& saved, const ResumeOptions& options, const std::string& target) {
   return target.empty() || options.accepts_new_topics || saved.targets.contains(target);
+}
+
+Result<bool> has_current_target(
+    const JobFile& saved, const ResumeOptions& options, const std::string& target,
+    const std::function<Result<std::optional<Uuid>>(const std::string&)>& topic_id) {
+  for (const auto& [name, id] : saved.targets) {
+    if (!shares_target(JobFile{"", {{name, id}}}, options, target)) continue;
+    const auto found = topic_id(name);
+    if (!found && found.error().code != Errc::kNotFound && found.error().code != Errc::kDenied)
+      return fail(found.error());
+    if (found && *found == id) return true;
+  }
+  return false;
 }
 
 Result<std::vector<JobFileName>> find_job_offers(Store& store, const ResumeFile& file,
@@ -320,7 +348,8 @@ Result<void> refuse_copy_unless_restored(const LogEnv& env, ResumeFile& file) {
   TRY(file.refuse_copy([&] {
     return file.value_of(SavedFact::Kind::kDirectory) != here &&
            (env.fs.stat(JobFileName{directory_job(file.state()), true}.path(env)) ||
-            std::ranges::any_of(file.state().done.target.targets, has_unseen_restore));
+            std::ranges::any_of(file.state().done.target.targets, has_unseen_restore) ||
+            is_copied_directory(env, file, here));
   }));
   file.set_value(SavedFact::Kind::kDirectory, here);
   return {};

@@ -1,9 +1,14 @@
 #include "backend/resume/checkpoint_choice.h"
 
 #include <algorithm>
+#include <filesystem>
 
 namespace spool {
 namespace {
+
+bool has_file_name_of(const CheckpointCopy& copy, const std::filesystem::path& path) {
+  return std::filesystem::path(copy.file.resume_path).filename() == path.filename();
+}
 
 bool was_taken_over(const CheckpointSearch& search, const CheckpointCopy& record) {
   const SavedFact ran_here{SavedFact::Kind::kRanOnNode,
@@ -17,13 +22,19 @@ bool was_taken_over(const CheckpointSearch& search, const CheckpointCopy& record
 void consider_duplicate_jobs(const CheckpointSearch& search,
                              const std::vector<const CheckpointCopy*>& duplicates,
                              CheckpointChoice& out) {
-  if (duplicates.empty()) return;
-  const auto found = std::ranges::find_if(duplicates, [&](const CheckpointCopy* c) {
+  auto found = std::ranges::find_if(duplicates, [&](const CheckpointCopy* c) {
     return c->is_restored() || search.is_own(*c) || !search.has_quorum || search.is_lost(*c);
   });
+  const bool refuses = found != duplicates.end();
+  // A job on another running node gets a warning only if this one looks like it after a move.
+  if (!refuses)
+    found = std::ranges::find_if(duplicates, [&](const CheckpointCopy* c) {
+      return has_file_name_of(*c, search.resume_path);
+    });
+  if (found == duplicates.end()) return;
   using enum CheckpointChoice::Action;
-  out.action = found != duplicates.end() ? kDuplicateJob : kStartBeside;
-  out.copies = {found != duplicates.end() ? *found : duplicates.front()};
+  out.action = refuses ? kDuplicateJob : kStartBeside;
+  out.copies = {*found};
   std::erase(out.unused, out.copies.front());
 }
 
@@ -42,6 +53,18 @@ bool CheckpointSearch::is_lost(const CheckpointCopy& record) const {
   const auto node = cluster->nodes.find(record.node);
   return node == cluster->nodes.end() || node->second.fenced ||
          node->second.directory != record.directory;
+}
+
+JobOverlap overlap_with_job(const CheckpointCopy& copy, const ResumeState& state,
+                            const ResumeOptions& job) {
+  if (!job.likeness) return JobOverlap::kOtherInput;
+  if (has_file_name_of(copy, job.path)) return job.likeness(state);
+  const auto has_other_program = [&](const SavedFact& fact) {
+    return fact.kind == SavedFact::Kind::kProgram && !copy.facts.contains(fact);
+  };
+  return copy.has_cursor || std::ranges::any_of(job.identity, has_other_program)
+             ? JobOverlap::kOtherInput
+             : job.likeness(state);
 }
 
 CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {

@@ -1,11 +1,12 @@
 #pragma once
 /// Decides where a `produce --resume` or `replay --resume` continues if its resume file is missing.
 /// The target may have copies of that file: mirrors and offers in its log directory, or records
-/// that the nodes of a cluster have saved in the topic __spool_jobs. The caller collects the
-/// copies, choose_checkpoint() chooses without any I/O, and act_on_choice() carries out the choice.
+/// that the nodes of a cluster have saved in the topic __spool_jobs. With -b, the user has notes.
+/// The caller collects the copies, choose_checkpoint() chooses without any I/O, and act_on_choice()
+/// carries out the choice.
 ///
 /// Invariant: unless --resend-doubtful is given, a job does not start from the beginning if its own
-/// checkpoint, or that of a duplicate job (the same job with its resume file in another folder),
+/// checkpoint, or that of a duplicate job (the same job with another resume path),
 /// covers some of its input. A checkpoint that a running node has saved is another job's.
 
 #include <set>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "backend/resume/checkpoint_copies.h"
+#include "backend/resume/resume_file.h"
 #include "store/brokers_file.h"
 
 namespace spool {
@@ -28,7 +30,7 @@ struct CheckpointSearch {
 
   /// Returns the ID of this node's directory, or nullopt for a standalone directory.
   [[nodiscard]] std::optional<Uuid> own_directory() const;
-  /// Returns whether the copy is a mirror, an offer, or a record that this node has saved.
+  /// Returns whether the copy is a mirror, an offer, a note, or a record that this node has saved.
   [[nodiscard]] bool is_own(const CheckpointCopy& copy) const;
   /// Returns whether the node that saved `record`, a copy in __spool_jobs, is "lost": down,
   /// replaced or removed. For a standalone directory, all nodes of its former cluster are lost.
@@ -46,7 +48,7 @@ struct CheckpointChoice {
     kTakeOver,     ///< Exactly one lost node has saved the job's checkpoint.
     kStartBeside,  ///< A job on another running node has stored the same input.
     /// The job's resume file was deleted, and this directory's copy covers some of the input.
-    /// --skip-doubtful continues from that copy.
+    /// --skip-doubtful continues from that copy, unless it is a note.
     kOwnCheckpoint,
     /// Another node has saved the job, and without a quorum it is unknown whether that node runs.
     kNoQuorum,
@@ -63,6 +65,12 @@ struct CheckpointChoice {
   /// warns of them, because one may be its own.
   std::vector<const CheckpointCopy*> unused = {};
 };
+
+/// Returns the CheckpointCopy::overlap of `copy`, whose checkpoint is `state`, with the starting
+/// `job`. A resume file of another name is a duplicate only if its program is the same too. It
+/// never is for a cursor, whose command may read other data through its environment.
+[[nodiscard]] JobOverlap overlap_with_job(const CheckpointCopy& copy, const ResumeState& state,
+                                          const ResumeOptions& job);
 
 /// Chooses the action, ignoring copies that newer ones have replaced. Among the copies with the
 /// job's own path, an offer comes first, then this directory's own copies, and then those of other

@@ -17,7 +17,8 @@ struct CheckpointCopy {
   enum class Place : std::uint8_t {
     kOffer,   ///< A file that a restore has put in the directory, for the job's next start.
     kMirror,  ///< A file in the directory that the running job keeps up to date.
-    kRecord   ///< A record in the topic __spool_jobs, saved by a job on a cluster's node.
+    kRecord,  ///< A record in the topic __spool_jobs, saved by a job on a cluster's node.
+    kNote     ///< A file in the user's state folder, for a job with -b. No job continues from it.
   };
   Place place = Place::kMirror;
   std::int64_t job = 0;  ///< The job's ID.
@@ -30,10 +31,8 @@ struct CheckpointCopy {
   std::int64_t stored = 0;  ///< The records stored, including an unconfirmed transaction's.
   std::set<SavedFact> facts = {};
   bool has_cursor = false;  ///< The job has --cursor-from.
-  // The last two compare the copy with a starting job whose resume file is missing. They are set
-  // only if both resume files have the same name, in whatever folder.
-  JobOverlap overlap = JobOverlap::kOtherInput;  ///< Whether they share input and options.
-  bool was_file_deleted = false;  ///< The copy's resume file is missing or empty on this machine.
+  /// Whether it shares input and options with a starting job whose resume file is missing.
+  JobOverlap overlap = JobOverlap::kOtherInput;
 
   /// Makes a kOffer or a kMirror, as `name` says, and parses its checkpoint.
   [[nodiscard]] static CheckpointCopy of_file(const JobFileName& name, JobFile file);

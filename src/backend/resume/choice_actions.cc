@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "backend/resume/other_job.h"
 #include "base/check.h"
-#include "base/shell_words.h"
 #include "base/text_file.h"
 
 namespace spool {
@@ -33,12 +33,14 @@ Result<bool> adopt_record(const CheckpointCopy& record, ResumeFile& file) {
 }
 
 /// Fails with `remedy` as the first hint, unless --resend-doubtful lets a new job start.
-Result<bool> refuse_unless_resending(ResumeFile& file, const std::string& problem,
-                                     const std::string& remedy) {
+Result<bool> refuse_unless_resending(
+    ResumeFile& file, const std::string& problem, const std::string& remedy,
+    const std::string& way_to_start =
+        "run once with --resend-doubtful to start a new job, which stores all its input") {
   auto answer = file.decide("the file is missing, and " + problem,
                             "start a new job, which stores all its input", "");
   if (answer) return false;
-  answer.error().hints.insert(answer.error().hints.begin(), remedy);
+  answer.error().hints = {remedy, way_to_start};
   return fail(answer.error());
 }
 
@@ -54,16 +56,17 @@ std::string duplicate_job_text(const CheckpointCopy& duplicate) {
 }
 
 Result<bool> refuse_duplicate_job(const CheckpointCopy& duplicate, ResumeFile& file) {
-  const bool needs_option = duplicate.was_file_deleted && !duplicate.is_restored();
-  return refuse_unless_resending(
-      file, duplicate_job_text(duplicate),
-      fmt::format("to continue that job, {}use --resume {}{}",
-                  duplicate.was_file_deleted ? "create its folder if that is gone, and " : "",
-                  shell_word(duplicate.file.resume_path), needs_option ? " --skip-doubtful" : ""));
+  return refuse_unless_resending(file, duplicate_job_text(duplicate),
+                                 other_job_hint(file.options, duplicate.file.resume_path),
+                                 "if it reads other data, run once with --resend-doubtful");
 }
 
 Result<bool> continue_or_start_over(const std::vector<const CheckpointCopy*>& own,
                                     ResumeFile& file) {
+  if (own.front()->place == CheckpointCopy::Place::kNote)
+    return refuse_unless_resending(
+        file, "its job has already stored this input", "if you have moved the file, put it back",
+        "run once with --resend-doubtful to start over, and store that input a second time");
   TRY_ASSIGN(const ResumeFile::Answer answer,
              file.decide("the file is missing, and its job has already stored this input",
                          "start over, and store that input a second time",
@@ -75,9 +78,7 @@ Result<bool> continue_or_start_over(const std::vector<const CheckpointCopy*>& ow
   return true;
 }
 
-}  // namespace
-
-Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
+Result<bool> carry_out_choice(const CheckpointChoice& choice, ResumeFile& file) {
   using enum CheckpointChoice::Action;
   CHECK(choice.action != kUseOffer);
   const std::int32_t node = choice.copies.empty() ? -1 : choice.copies.front()->node;
@@ -122,15 +123,23 @@ Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
   return false;
 }
 
+}  // namespace
+
+Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file) {
+  auto adopted = carry_out_choice(choice, file);
+  if (!adopted && adopted.error().code == Errc::kConflict)
+    adopted.error().subject = kOtherJobSubject;
+  return adopted;
+}
+
 void warn_of_unused_offers(const CheckpointChoice& choice, const ResumeFile& file) {
   for (const CheckpointCopy* offer : choice.unused)
     file.reporter().warning(
         fmt::format("'{}' starts from the beginning, but its target has an unused checkpoint from "
                     "a backup, for '{}'",
                     file.options.path, offer->file.resume_path),
-        {fmt::format("if that is the same job, this run repeats its records; only a job that has "
-                     "stored nothing since the restore should use --resume {}",
-                     shell_word(offer->file.resume_path))});
+        {"if that is the same job, this run repeats its records; under its own path, it would "
+         "have continued"});
 }
 
 std::string way_to_current_checkpoint(const CheckpointSearch& search, const ResumeFile& file) {

@@ -12,7 +12,8 @@ namespace spool {
 /// - Returns true if `file` has adopted the checkpoint of a cluster node that is down or was
 ///   replaced, or with --skip-doubtful its own. The file must then be opened again.
 /// - Returns false if the job starts from the beginning.
-/// - Fails with Errc::kConflict if the choice is not to start. With --resend-doubtful, it returns
+/// - Fails with Errc::kConflict and kOtherJobSubject if the choice is not to start. With
+/// --resend-doubtful, it returns
 ///   false instead.
 [[nodiscard]] Result<bool> act_on_choice(const CheckpointChoice& choice, ResumeFile& file);
 

@@ -15,5 +15,8 @@ namespace spool {
 /// Returns whether `path` has another resume file of the same job as `file`, which is open as
 /// `opened`. A path that leads to `file` through a link or a mount does not count.
 [[nodiscard]] bool holds_same_job(const std::string& path, const ResumeFile& file, File& opened);
+/// Returns the saved path of the resume file of `options` if that holds the same job, or else an
+/// empty string. It takes no lock, and leaves errors to ResumeFile::open().
+[[nodiscard]] std::string original_of_copy(const ResumeOptions& options);
 
 }  // namespace spool

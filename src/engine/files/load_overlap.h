@@ -11,11 +11,10 @@
 namespace spool {
 
 /// Compares a new job that loads files with the other job. `options`, `signature` and `decoding`
-/// are the new job's. The two share input if at least one readable file meets all these conditions:
-/// - The new job's arguments match the file.
-/// - Its path is that of a file which the other job has begun to load, or extends that path, as
-///   app.log.1 extends app.log.
-/// - It begins with the same text as the other job's file did.
+/// are the new job's. The two share input if a file that the new job's arguments match begins with
+/// all the text that the other job has stored from a file, and that text has a record. The
+/// arguments must match the path of that file too, unless the new job's file is named as its
+/// rotation.
 ///
 /// Returns kOtherInput if there is no such file, or the other job does not load files. Otherwise
 /// returns kSameOptions if the two jobs split, select and shape records with the same options, and

@@ -202,14 +202,7 @@ class ReplaySources {
   bool is_past_end_time_ = false;
 };
 
-/// Compares a new replay with the job whose resume file holds `saved`, to detect a duplicate job.
-/// `topics` are the new replay's sources, and `identity` stands for its options. Returns:
-/// - kOtherInput if the saved job has stored nothing, or has read none of the topics.
-/// - kSameOptions if the saved job selected records with the same options, or comes from a release
-///   that did not save them.
-/// - kSameInput otherwise.
-[[nodiscard]] JobOverlap overlap_of_replay(const std::vector<TopicInfo>& topics,
-                                           const std::vector<SavedFact>& identity,
-                                           const ResumeState& saved);
+/// Returns the period of the replay whose resume file holds `saved`, if it has one.
+[[nodiscard]] std::optional<TimeRange> saved_period(const ResumeState& saved);
 
 }  // namespace spool

@@ -43,16 +43,17 @@ def test_working_directories_never_double_the_input(root):
             home = home or run
             run(job, 0 if run is home else 4)
             if run is not home:
-                assert not (run.folder / "state").exists()
-                path = shlex.split(run.said.split("use --resume ")[1])[0]
-                run(job.replace("--resume state", f"--resume {path}"))
+                equal(list(run.folder.iterdir()), [])
+                assert f"if this is that job, run it in {home.folder}\n" in run.said, run.said
+                run = home
+                run(job)
             equal((SEED, run.said, sorted(map(int, run(f"consume {target}")))), (SEED, "", list(range(1, lines + 1))))
         (home.folder / "state").unlink()
         other = next(run for run in shells if run is not home)
         other(job, 4)
-        hinted = other.said.split("use ")[1].splitlines()[0]
         other(f"{job} --skip-doubtful", 4)
-        other(job.replace("--resume state", hinted))
+        assert f"run it in {home.folder}\n" in other.said, other.said
+        home(f"{job} --skip-doubtful")
         equal(len(other(f"consume {target}")), lines)
         (home.folder / "state").unlink()
 
@@ -82,7 +83,7 @@ def test_a_cursor_job_is_refused_beside_its_twin(root):
         first(job)
         second = shell_in(root, str(n))
         second(job.replace(old, new, 1) if old else job, 4 if is_twin else 0)
-        equal((new, second.said, f"--resume {first.folder}/state{n}" in second.said), (new, second.said, is_twin))
+        equal((new, second.said, f"run it in {first.folder}\n" in second.said), (new, second.said, is_twin))
         if is_twin:
             second(job.replace(" -- ", " --resend-doubtful -- "))
             second(job)

@@ -153,7 +153,7 @@ def test_an_offer_under_another_path_is_named_and_kept():
         on("spare", "topics restore nightly")
         equal(on("spare", "produce other in.log --resume other.state").stderr, "")
         said = start_new_job(on, "spare", "new.state")
-        assert f"use --resume {Path('load.state').absolute()}" in said, said
+        assert f"from a backup, for '{Path('load.state').absolute()}'" in said, said
         assert "went back to the checkpoint" in load(on, "spare")
         equal(local(on, "spare"), on.lines)
 

@@ -91,10 +91,9 @@ CheckpointCopy with_same_input(CheckpointCopy copy) {
   return copy;
 }
 
-CheckpointCopy as_twin(CheckpointCopy copy, bool was_file_deleted = false) {
+CheckpointCopy as_twin(CheckpointCopy copy) {
   copy.file.resume_path = "/other/state";
   copy.overlap = JobOverlap::kSameOptions;
-  copy.was_file_deleted = was_file_deleted;
   return copy;
 }
 
@@ -195,9 +194,16 @@ TEST(CheckpointChoice, Table) {
       {"other options", kStandalone, {with_same_input(under_other_path(mirror_of(1)))}, kStart},
       {"a twin", kStandalone, {as_twin(mirror_of(1))}, kDuplicateJob},
       {"a twin and a namesake", kStandalone, {as_twin(mirror_of(1)), mirror_of(2)}, kDuplicateJob},
-      {"a deleted twin", kStandalone, {as_twin(mirror_of(1), true)}, kDuplicateJob},
-      {"a restored twin", kStandalone, {as_twin(offer_of(1), true)}, kDuplicateJob},
-      {"a twin on a lost node", kNode, {as_twin(record_of(1, kDownNode), true)}, kDuplicateJob},
+      {"a twin of another name",
+       kStandalone,
+       {under_other_path(as_twin(mirror_of(1)))},
+       kDuplicateJob},
+      {"the same on a running node",
+       kNode,
+       {under_other_path(as_twin(record_of(1, kRunningNode)))},
+       kStart},
+      {"a restored twin", kStandalone, {as_twin(offer_of(1))}, kDuplicateJob},
+      {"a twin on a lost node", kNode, {as_twin(record_of(1, kDownNode))}, kDuplicateJob},
       {"a twin on a running node", kNode, {as_twin(record_of(1, kRunningNode))}, kStartBeside},
       {"a twin, and no quorum", kStoppedNode, {as_twin(record_of(1, kRunningNode))}, kDuplicateJob},
       {"it was deleted", kNode, {under_other_path(as_restored(record_of(1, kThisNode)))}, kStart},
