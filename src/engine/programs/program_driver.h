@@ -99,6 +99,7 @@ class ProgramDriver final : public Downstream {
   /// does. Further records of that run are dropped.
   [[nodiscard]] bool drops_input() const { return runner_->drops_input(); }
 
+  [[nodiscard]] const RunnerOptions& rules() const { return rules_; }
   [[nodiscard]] InputQueue& input() { return queue_; }
   /// Describes the latest input to the runner's CommitPolicy, which decides when to commit.
   void on_input(CommitPolicy::Input input) { context_.latest_input = input; }

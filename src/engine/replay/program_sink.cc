@@ -34,6 +34,7 @@ Result<void> ProgramSink::start() {
                                  options_.result_schemas.value_schema ? std::nullopt : record.value,
                                  record.headers});
     };
+  guard_ = DelimiterGuard(job.rules, options.csv.has_value());
   TRY(program_.start(std::move(job)));
   dead_letters_.on_program_started();
   return {};
@@ -61,6 +62,12 @@ Result<void> ProgramSink::feed(ReplaySource& source, const RecordView& decoded,
   if (bad != nullptr) rejected = Failure::of(*bad);
   if (bad == nullptr) text_.format(source, printed, sources_.tally().records, record);
   TRY(JsonQuery::check_appends());
+  if (const auto fits = bad == nullptr ? guard_.fit(record, printed.value) : Result<void>();
+      !fits) {
+    if (!options_.read.group.bad_records.dead_letters(RecordFault::kCommand))
+      return fail(cut_record_error(program_.rules(), record, fits.error()));
+    rejected = Failure::of({RecordFault::kCommand, fits.error()});
+  }
   source.first_unsaved = std::min(source.first_unsaved, stored.offset);
   sources_.tally().bytes += std::ssize(record.text);
   engine_.counters->give_back(1);  // It is counted again when the runner accepts it.

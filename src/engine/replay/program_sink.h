@@ -2,6 +2,7 @@
 /// Gives the records of a replay to its program (--exec, --pipe or --jq). ReplayLoop calls it, and
 /// it calls the ProgramDriver, which runs the program and stores the results in the targets.
 
+#include "engine/programs/delimiter_guard.h"
 #include "engine/programs/program_text.h"
 #include "engine/replay/replay_dead_letters.h"
 #include "format/schema/copied_ids.h"
@@ -48,6 +49,7 @@ class ProgramSink final : public ReplaySink {
   const ReplayOptions& options_;
   const EngineContext& engine_;
   ProgramText text_;
+  DelimiterGuard guard_;
   OriginHeaders origin_headers_;
 };
 
