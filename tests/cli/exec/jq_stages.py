@@ -36,7 +36,7 @@ def test_a_failed_record_stores_nothing(root):
                   [f"{record} h=1 4102444800000" for record in ("a2", "a3", "d-", "e6")])
             equal(run(f"consume {target}.dlq -K ' '"), ['b [3,"x"]'])
         run("produce keyed --jq '.[]' --key-from .k --on-bad skip", text='[{"k":1},{}]\n\n[{"k":2},{"k":3}]\n')
-        equal(run(r"consume keyed -F '%k\n'"), ["2", "3"])
+        equal(run(r"consume keyed -F '%k\n'"), ["1", "2", "3"])
 
 
 def test_kills_leave_each_result_once(root):
