@@ -85,6 +85,11 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
     auto first = security::ScramMechanism::kSha256;
     auto second = security::ScramMechanism::kSha512;
     if (!wanted.contains(first)) std::swap(first, second);
+    // Deleting the last credential closes the user's connections, and this may be one of them.
+    if (wanted.empty()) {
+      TRY_ASSIGN(Users present, users());
+      if (!present[user].contains(second)) std::swap(first, second);
+    }
     TRY(set_credential(user, password, wanted, first));
     auto done = set_credential(user, password, wanted, second);
     if (!done)
