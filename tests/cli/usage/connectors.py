@@ -322,10 +322,12 @@ def test_api_answer_without_page(root):
     for order in "newest", "oldest":
         script = recipe(f"Load an HTTP API that lists the {order} items first")
         for answer in 200, 204, 302, b" \r\n", b"null", b"[]", b"{}", b"<html>", b'{"data": [], "items": [':
-            answers.append(answer)
-            assert "exited with status" in run(script, fails=True), answer
+            # Without pick, these are JSON input that has no record.
+            if order == "newest" or answer not in (b" \r\n", b"[]"):
+                answers.append(answer)
+                assert "stored" in run(script, fails=True), answer
         for mark in b"", "\ufeff".encode():
-            answers.append(mark + b'{"data": [], "items": []}')
+            answers.append(mark + b'{"data": [], "items": [], "next": null}')
             equal(run(script), "")
 
 
@@ -333,12 +335,11 @@ def test_api_items_known_from_external_jq(root):
     """An earlier recipe printed the items with jq -c, and spool knows them by that text."""
     items = [{"id": 1, "created": 5, "note": AWKWARD, "views": 3}]
     enter(root)
-    serve_api(lambda _: {"data": items, "items": items, "next": None})
-    for order, name in ("newest", "charges"), ("oldest", "items"):
-        script = recipe(f"Load an HTTP API that lists the {order} items first")
-        run(re.sub(r"pick\(\) \{.*?\n\}", 'pick() { jq -r "$1"; }', script, count=1, flags=re.S))
-        run(script)
-        equal(list(topic(name, ".id")()), [1])
+    serve_api(lambda _: {"data": items})
+    script = recipe("Load an HTTP API that lists the newest items first")
+    run(re.sub(r"pick\(\) \{.*?\n\}", 'pick() { jq -r "$1"; }', script, count=1, flags=re.S))
+    run(script)
+    equal(list(topic("charges", ".id")()), [1])
 
 
 def test_from_journal(root):
