@@ -60,7 +60,7 @@ for job in 'produce failed a.log --resume p.state' 'consume in -g g --to failed'
 	expect_ok
 done
 stored failed '4 4 4'
-run spool consume in --pipe 'false | wc -l; wc -l'
+run spool consume in --pipe 'false | wc -l; cat'
 expect_status 1
 expect_out '0\n'
 

@@ -72,7 +72,8 @@ def corpus():
     rows = list(runs())
     assert len(rows) > 450, len(rows)
     with ThreadPoolExecutor(min(os.cpu_count(), 4)) as pool:
-        faults = [f"{row}: {fault}" for row, fault in zip(rows, pool.map(lambda row: fault_of(*row), rows)) if fault]
+        verdicts = pool.map(lambda row: (row, fault_of(*row)), rows)
+        faults = [f"{row}: {fault}" for row, fault in verdicts if fault]
     assert not faults, "\n".join(faults)
 
 
