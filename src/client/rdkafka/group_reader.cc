@@ -6,6 +6,7 @@
 #include <future>
 #include <sys/eventfd.h>
 #include <thread>
+#include <tuple>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -38,6 +39,12 @@ bool may_pass(rd_kafka_resp_err_t code) {
   return code == RD_KAFKA_RESP_ERR__TRANSPORT || code == RD_KAFKA_RESP_ERR__TIMED_OUT ||
          code == RD_KAFKA_RESP_ERR__WAIT_COORD || code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
          code == RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE;
+}
+
+/// Leaks a client that has left its group, and the place where its callback looks for the reader.
+void keep_until_exit(std::unique_ptr<GroupReader*> self, std::unique_ptr<Client> client) {
+  std::ignore = self.release();
+  std::ignore = client.release();
 }
 
 }  // namespace
@@ -91,10 +98,13 @@ GroupReader::~GroupReader() {
   const auto destroyed = ends->destroyed.get_future();
   // It waits a minute for a server that does not answer; and for ever, before 2.1, where a topic
   // was deleted that it read. What is not destroyed by then stays until the process ends.
-  std::thread([ends, self = std::move(self_), client = std::move(client_)]() mutable {
+  const bool must_stay = aborts_if_destroyed();
+  std::thread([ends, must_stay, self = std::move(self_), client = std::move(client_)]() mutable {
     // After a refused login it would go on connecting while the process exits.
-    if (client->check_login()) (void)client->rd().consumer_close(client->handle());
+    const bool is_logged_in = client->check_login().has_value();
+    if (is_logged_in) (void)client->rd().consumer_close(client->handle());
     ends->left.set_value();
+    if (is_logged_in && must_stay) keep_until_exit(std::move(self), std::move(client));
     client.reset();
     ends->destroyed.set_value();
   }).detach();
@@ -102,6 +112,15 @@ GroupReader::~GroupReader() {
           std::future_status::ready &&
       destroyed.wait_for(kDestroyMax) == std::future_status::ready && wake_fd_ >= 0)
     ::close(wake_fd_);
+}
+
+/// Before 2.3, librdkafka aborts the process if it destroys a member that has joined with the
+/// sticky assignor and has not had an assignment yet.
+bool GroupReader::aborts_if_destroyed() const {
+  constexpr int kFixedVersion = 0x020300ff;
+  const std::string* const assignors = client_->resolved().find("partition.assignment.strategy");
+  return !was_assigned_ && rd_.version() < kFixedVersion && assignors != nullptr &&
+         assignors->find("cooperative-sticky") != std::string::npos;
 }
 
 Permissions GroupReader::permissions(const rd_kafka_topic_partition_list_t& list) const {
@@ -155,6 +174,7 @@ void GroupReader::on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t code,
   if (self == nullptr) return (void)client->rd().assign(handle, nullptr);
   self->stable_ = false;
   self->pending_ = Change{code == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, {}};
+  self->was_assigned_ = self->was_assigned_ || self->pending_->gains;
   for (const auto& p : std::span(partitions->elems, static_cast<std::size_t>(partitions->cnt)))
     self->pending_->partitions.push_back({p.topic, PartitionId(p.partition)});
 }

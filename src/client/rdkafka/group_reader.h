@@ -77,6 +77,7 @@ class GroupReader final : public GroupMembership {
   [[nodiscard]] rd_kafka_resp_err_t fatal_error() const;
   [[nodiscard]] bool is_fenced() const;
   [[nodiscard]] bool is_static() const;
+  [[nodiscard]] bool aborts_if_destroyed() const;
   [[nodiscard]] bool overdue();
   [[nodiscard]] const std::string& group() const { return *client_->resolved().find("group.id"); }
 
@@ -89,6 +90,7 @@ class GroupReader final : public GroupMembership {
   std::set<std::string> topics_;
   bool shares_again_ = false;  ///< the next call comes before the group has shared out anew
   bool stable_ = false;
+  bool was_assigned_ = false;  ///< it has had an assignment, if only an empty one
   /// Of a static member under the classic protocol, as of its last assignment.
   std::optional<std::string> member_id_;
   bool expired_ = false;

@@ -606,6 +606,26 @@ def test_group_with_another_assignor(root):
         assert done.returncode == status and b"strategy=cooperative-sticky" in done.stderr, done
 
 
+def test_a_cooperative_member_is_stopped_before_its_assignment(root):
+    log = os.path.join(root, "log")
+    spool(log, "produce", "t", input=b"0\n")
+    server = Server(log)
+    leader = NetworkMember(server, "t", assignor="cooperative-sticky")
+    leader.enter()
+
+    def is_in(state):
+        return state in subprocess.check_output([SPOOL, "groups", "describe", "g", "--state", "-b", server.address])
+
+    with subprocess.Popen([SPOOL, "consume", "t", "-g", "g", "-f", "--commit", "written", "-b", server.address,
+                           "-Xclient.id=test", "-Xpartition.assignment.strategy=cooperative-sticky"]) as member:
+        Server.running.append(member)
+        eventually("the second member", lambda: is_in(b"PreparingRebalance"))
+        equal(leader.enter(), leader.member)  # It never sends the assignment.
+        eventually("the end of the joins", lambda: is_in(b"CompletingRebalance"))
+        member.terminate()
+    equal(member.returncode, -signal.SIGTERM)
+
+
 def test_a_stopped_member(root):
     """Somebody set the offsets while it was stopped: it goes on there, and puts nothing back."""
     log = os.path.join(root, "log")
