@@ -138,8 +138,11 @@ class TextDecoder::Iconv {
 };
 
 Result<void> TextDecoder::check_encoding(const std::string& name) {
-  // An empty name would be the locale's encoding, and //IGNORE would drop text.
-  if (!name.empty() && name.find('/') == std::string::npos && Iconv(name, "UTF-8").is_open())
+  // An empty name would be the locale's encoding, and //IGNORE would drop text. In a pipe,
+  // `iconv -l` prints each name with two slashes, and nothing after the second.
+  const auto slashes = std::ranges::count(name, '/');
+  const bool has_options = slashes > 2 || (slashes == 2 && !name.ends_with('/'));
+  if (!name.empty() && !name.starts_with('/') && !has_options && Iconv(name, "UTF-8").is_open())
     return {};
   return fail(Errc::kUsage, fmt::format("--encoding takes a name that 'iconv -l' lists, such as "
                                         "WINDOWS-1252, not {}",

@@ -384,12 +384,15 @@ class SecurityReader {
     const auto& [name, prefix, mechanism] = key;
     const bool tls = name.starts_with("ssl.");
     const bool sasl = name.starts_with("sasl.");
+    // Every listener without TLS satisfies this value.
+    if (name == "ssl.client.auth" && upper_case(property->value) == "NONE" &&
+        !flags_.tls_client_ca && (prefix.empty() || named(prefix) != nullptr))
+      return {};
     if (prefix.empty()) {
       if ((tls || sasl) && !any_secured() && out_.secures_peers.empty())
         return bad_property(
             *property, "no listener uses TLS or SASL; set listeners, or use --tls-cert or --sasl");
-      if (name == "ssl.client.auth" && upper_case(property->value) != "NONE" &&
-          !flags_.tls_client_ca && !has_ssl_controller())
+      if (name == "ssl.client.auth" && !flags_.tls_client_ca && !has_ssl_controller())
         return bad_property(
             *property,
             "applies to no listener; a SASL_SSL listener needs listener.name.NAME.ssl.client.auth");

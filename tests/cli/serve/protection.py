@@ -98,4 +98,11 @@ def idle_configs():
     run(f"{sasl_ssl} -c ssl.client.auth=none")
 
 
-main(missing_options, failed_start, saved_record, backups, stored_acls, node_with_an_empty_directory, idle_configs)
+def no_client_certificates():
+    for name in "ssl.client.auth", "listener.name.plaintext.ssl.client.auth":
+        assert "client.auth" not in run(f"{SERVE} -c {name}=none").err
+        assert "client.auth" in stops(f"{SERVE} -c {name}=requested", status=2).err
+
+
+main(missing_options, failed_start, saved_record, backups, stored_acls, node_with_an_empty_directory, idle_configs,
+     no_client_certificates)
