@@ -86,6 +86,8 @@ Result<void> DeadLetters::add(TopicProducer& topic, const ProducerRecord& origin
   const auto added = dead_letter_headers(original, facts);
   for (const auto& [name, value] : added)
     headers.push_back({name, value});
+  // A job whose records all fail would not notice a new limit, or a broker that has started.
+  if (topic.info().ours) (void)topic.renew_before_refusing();
   ProducerRecord dead_letter{dead_letter_timestamp(original.timestamp, topic), original.key,
                              original.value, headers};
   if (!facts.failure.end.errors.empty() && dead_letter.bytes() > topic.record_bytes_max())

@@ -1,4 +1,4 @@
-#include "backend/directory/served_defaults.h"
+#include "backend/served_defaults.h"
 
 #include <utility>
 
