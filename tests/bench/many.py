@@ -35,6 +35,8 @@ class Many(search.Search):
         log, proxy, seen = self.fresh("served"), fault_proxy.FaultProxy(), []
         Path(self.path("input")).write_text("".join(f'{{"topic":"t{n}","value":"x"}}\n' for n in range(100)))
         self.seconds([self.spool, "-q", "-d", log, "produce", "-J"], stdin=self.path("input"))
+        Path(self.path("input")).write_text("".join(f"{n}\n" for n in range(100)))
+        self.seconds([self.spool, "-q", "-d", log, "produce", "numbers"], stdin=self.path("input"))
         proxy.fault = lambda request: seen.append(request.key) or request.forward()
 
         def count(words, pattern, topics):
@@ -44,6 +46,15 @@ class Many(search.Search):
             self.expect_lines(argv, topics)
             return len(seen)
 
+        def routed(topic):
+            seen.clear()
+            group = os.path.basename(self.fresh("group"))
+            self.seconds([self.spool, "-q", "-b", proxy.address, "consume", "numbers", "-g", group, "-J", "--to", "t*",
+                          "--jq", f'{{topic: "{topic}", value: "{group}"}}'])
+            requests = len(seen)
+            self.expect_lines([self.spool, "-d", log, "consume", "--include", "t.*", "--grep", f"^{group}$"], 100)
+            return requests
+
         with subprocess.Popen([self.spool, "serve", "-q", "-d", log, "--listen", "127.0.0.1:0", "--print-address",
                                "--advertise", proxy.address], stdout=subprocess.PIPE, text=True) as server:
             try:
@@ -52,6 +63,8 @@ class Many(search.Search):
                                     ("replay", "replay --speed max")):
                     counts = self.turns(3, partial(count, words, "t.*", 100), partial(count, words, "t7", 1))
                     yield self.row(f"{name}-{kind}", "requests", *counts, "ratio", 2)
+                counts = self.turns(3, partial(routed, r"t\(.)"), partial(routed, "t7"))
+                yield self.row(f"{name}-routing", "requests", *counts, "ratio", 3)
             finally:
                 server.kill()
 

@@ -7,13 +7,14 @@
 
 #include "backend/held_batches.h"
 #include "backend/kafka/sender.h"
+#include "backend/kafka/topic_prefetch.h"
 #include "backend/overlapping_producer.h"
 #include "backend/resume/uncheckpointed_tail.h"
 #include "client/cluster/send_window.h"
 
 namespace spool {
 
-class KafkaProducer : public Producer, public OverlappingProducer {
+class KafkaProducer : public Producer, public OverlappingProducer, public PrefetchingProducer {
  public:
   KafkaProducer(KafkaBackend& backend, const ProducerOptions& options);
   ~KafkaProducer() override;
@@ -34,6 +35,7 @@ class KafkaProducer : public Producer, public OverlappingProducer {
   Result<void> close() override;
   bool send_ahead() override;
   bool is_sending() const override;
+  void expect_topics(TopicTest may_open) override { prefetch_.expect(std::move(may_open)); }
 
   /// If its configs cannot be described, the topic has Kafka's defaults.
   Result<TopicInfo> find_topic(const std::string& name) override;
@@ -88,6 +90,7 @@ class KafkaProducer : public Producer, public OverlappingProducer {
   std::vector<std::string> topics_to_check() override;
   Result<void> add_partitions(TopicProducer& topic, const TopicInfo& now) override;
   void reconfigure(TopicProducer& topic) override;
+  [[nodiscard]] Result<TopicPrefetch::Found> look_up(const std::string& name);
   [[nodiscard]] bool is_interrupted() const;
   [[nodiscard]] std::int64_t propagation_ms(const std::string& topic) const;
   [[nodiscard]] std::size_t held_batch_bytes() const;
@@ -101,6 +104,7 @@ class KafkaProducer : public Producer, public OverlappingProducer {
 
   std::vector<std::unique_ptr<Topic>> open_;
   std::set<std::string> created_;
+  TopicPrefetch prefetch_{backend_};
   std::shared_ptr<remote::Session> watch_;  ///< asks for metadata while the sender is busy
   std::unique_ptr<Held> held_;
   std::unique_ptr<Held> ahead_batches_;
