@@ -7,7 +7,7 @@ import itertools
 import shlex
 
 import search_path  # noqa: F401
-from fault_proxy import FaultProxy
+from fault_proxy import FaultProxy, delay
 from harness import equal, eventually, main
 from shell import Shell
 
@@ -59,8 +59,8 @@ def test_a_shared_sample_finds_the_partitioner_of_each_topic(root):
 def test_no_topic_is_created_in_an_open_transaction(root):
     run, proxy = behind_proxy(root)
     run("produce in", text="".join(f"{n // 3000} {'x' * 30}\n" for n in range(12_000)))
-    seen = []
-    proxy.fault = lambda request: seen.append(request.key) or request.forward()
+    seen, slow_creation = [], delay(1, {CREATE_TOPICS})
+    proxy.fault = lambda request: seen.append(request.key) or slow_creation(request)
     program = "jq --unbuffered -c " + shlex.quote('{topic: "o-\\(.value[:1])", value}')
     run(f"consume in -g g -J --to 'o-*' --stream --exec {shlex.quote(program)}")
     steps = [key for key in seen if key in (CREATE_TOPICS, ADD_PARTITIONS_TO_TXN, END_TXN)]
