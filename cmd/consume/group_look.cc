@@ -18,7 +18,9 @@ enum class GroupLook : std::uint8_t {
 };
 
 GroupLook group_look(const GroupOptions& group) {
-  if (group.peeked) return group.to || group.dead_letter ? GroupLook::kDryRun : GroupLook::kPeek;
+  if (group.peeked)
+    return group.to || group.dead_letter || group.has_store() ? GroupLook::kDryRun
+                                                              : GroupLook::kPeek;
   if (!group.name || group.offsets_file) return GroupLook::kNone;
   const bool is_trial = group.commit == CommitRule::kNever && console().shows(Level::kRoutine);
   return is_trial ? GroupLook::kTrial : GroupLook::kNone;

@@ -42,6 +42,7 @@ struct FilterOptions {
   /// passed, so that the target topic loses that key too. If it is false, a tombstone passes only
   /// if the expressions are true without a value, or need a missing row of --lookup.
   bool forwards_tombstones = false;
+  bool grep_passes_tombstones = false;  ///< It is set for --to-table, where they delete rows.
   /// The expressions that make the keys of stored records. --where drops a tombstone if one of them
   /// needs the value to make its key.
   std::vector<JsonQuery> key_queries;

@@ -105,6 +105,7 @@ class RecordFilter {
   bool invert_match_ = false;
   bool all_tombstones_ = false;  ///< With --last-per-key, they pass --grep, --where and --header.
   bool forwards_tombstones_ = false;
+  bool grep_passes_tombstones_ = false;
   bool filters_ = false;
   bool filters_besides_grep_ = false;
   TimestampMs not_before_;

@@ -92,9 +92,11 @@ Result<void> check_period(const ConsumeOptions& options, const std::string& topi
 }
 
 void report_ignored_start(const GroupOptions& group, const Reporter& reporter) {
-  reporter.routine(fmt::format("ignoring the start position, because {} has committed offsets",
+  // Whoever gives a table or folder a start probably expects a reload, so a script hears of it too.
+  reporter.report({group.has_store() ? Level::kEvent : Level::kRoutine,
+                   fmt::format("ignoring the start position, because {} has committed offsets",
                                offsets_holder(group)),
-                   {how_to_move_offsets(group)});
+                   {how_to_move_offsets(group)}});
 }
 
 }  // namespace spool

@@ -130,7 +130,7 @@ Result<void> ResultTransaction::add_dead_letter(const Failed& failed) {
                                  });
   if (!added && is_bad_record(added.error())) added.error().context += "; " + place.uncommitted();
   TRY(added);
-  complete(failed.id, failed.at, offset + 1, 0);
+  complete(failed.id, failed.at, failed.position.value_or(offset + 1), 0);
   return {};
 }
 
