@@ -16,7 +16,7 @@
 namespace spool {
 namespace {
 
-constexpr std::string_view kInputNotePrefix = "spool.input.";
+constexpr std::string_view kInputNotePrefix = "input.";
 constexpr std::uint32_t kInputNoteMode = 0600;
 constexpr std::size_t kInputNotesMax = 1000;
 

@@ -132,13 +132,13 @@ def test_the_notes_of_a_cluster(root):
     equal(run("consume t"), ["1", "1"])
     # The notes with the lowest numbers are the oldest.
     for n in range(1000):
-        (notes / f"spool.input.{n}").touch()
-        os.utime(notes / f"spool.input.{n}", (n, n))
+        (notes / f"input.{n}").touch()
+        os.utime(notes / f"input.{n}", (n, n))
     (run.folder / "state").unlink()
     run("topics delete t -y")
     run(LOAD)
     equal((run.said, len(files_in(notes))), ("", 1000))
-    equal([(notes / f"spool.input.{n}").exists() for n in range(3)], [False, False, True])
+    equal([(notes / f"input.{n}").exists() for n in range(3)], [False, False, True])
     os.environ["XDG_STATE_HOME"] = f"{run.folder}/in"
     run("produce other in --resume other")
     equal((run.said, run("consume other")), ("", ["1"]))

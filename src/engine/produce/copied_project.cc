@@ -1,4 +1,4 @@
-#include "engine/files/copied_project.h"
+#include "engine/produce/copied_project.h"
 
 #include <fmt/format.h>
 
