@@ -194,15 +194,7 @@ void JobReport::carry_over(const std::optional<JobReport>& earlier) {
 }
 
 std::string reportable_error(std::string_view text) {
-  std::string line(text.substr(0, text.find('\n')));
-  // The form is "stage 2 of 3 (TEXT) exited with ...", and TEXT may have parentheses.
-  for (std::size_t at = 0; (at = line.find("stage ", at)) != std::string::npos; ++at) {
-    const std::size_t open = line.find_first_not_of("stage of0123456789", at);
-    if (open == std::string::npos || line[open] != '(') continue;
-    const std::size_t close = line.rfind(") exited ");
-    line.erase(open - 1, close != std::string::npos && close > open ? close + 2 - open : SIZE_MAX);
-    break;
-  }
+  const std::string line(text.substr(0, text.find('\n')));
   return printable(
       line.size() > kReportedErrorBytesMax ? line.substr(0, kReportedErrorBytesMax) + "..." : line);
 }

@@ -90,8 +90,7 @@ struct JobReport {
 };
 
 /// Returns an error's text in a form that is fit for a report: its first line, made printable and
-/// cut after 500 bytes. A quoted shell command is removed, because it may have secrets: "stage 2 of
-/// 3 (grep x) exited" becomes "stage 2 of 3 exited".
+/// cut after 500 bytes. That leaves out the hints, which may quote a command with secrets.
 [[nodiscard]] std::string reportable_error(std::string_view text);
 
 }  // namespace spool

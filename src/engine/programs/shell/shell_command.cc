@@ -81,7 +81,7 @@ void ShellCommand::decide_status(std::string_view report, int shell_status,
     end.found_no_match = end.status == 1 && runs_search(last);
     if (end.found_no_match)
       end.hints.emplace_back(
-          "if finding no match or a difference is no failure, append '| cat' to the command");
+          "if no match or a difference is no failure, write that stage as '{ grep ...; true; }'");
     return;
   }
   // A failure within a stage is reported first, and then again by the shell of its pipeline.

@@ -149,8 +149,8 @@ Result<bool> StreamAnswers::delivered(bool ended) {
   blocked_ = steady_ms() - reader_progress_ms_ >= kReaderBlockedMs;
   if (all) return true;
   if (gone) return fail(system_error(EPIPE, "cannot write to stdout"));
-  // A reader that has not begun may be waiting for spool to exit.
-  if (signal_overdue() || (blocked_ && read_bytes <= 0 && ended))
+  // A reader that has not begun may be waiting for spool to exit. Only a pipe shows that.
+  if (signal_overdue() || (blocked_ && read_bytes <= 0 && ended && context_.delivery->is_pipe()))
     return fail(program_failure("the downstream process does not read the results"));
   return false;
 }

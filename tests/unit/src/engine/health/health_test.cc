@@ -47,11 +47,8 @@ TEST(JobReport, ReadsVersion1WithoutItsOptionalFields) {
     EXPECT_FALSE(JobReport::parse(bad)) << bad;
 }
 
-TEST(JobReport, HasNoCommandLineInItsError) {
-  EXPECT_EQ(reportable_error("t-0: stage 1 of 2 (f (x) -p pw) exited with status 3 (attempt 1)\nb"),
-            "t-0: stage 1 of 2 exited with status 3 (attempt 1)");
-  EXPECT_EQ(reportable_error("the stage failed: stage 2 of 2 (f -p pw) was killed"),
-            "the stage failed: stage 2 of 2");
+TEST(JobReport, HasOnlyTheFirstLineOfItsError) {
+  EXPECT_EQ(reportable_error("it failed\nhint: f -p pw"), "it failed");
   EXPECT_EQ(reportable_error("a\x1b" + std::string(900, 'b')).size(), 506U);
 }
 
