@@ -166,6 +166,7 @@ int run_program(int argc, char** argv) {
     if (action.name == word) typed_action = action.name;
   const auto parsed = parse_options(*command, line.rest);
   if (!parsed) {
+    name_misused_job(*command, line.rest);
     const int result =
         usage_error(command->name, unknown_action(*command, word).value_or(parsed.error()));
     report_misused_job(*command, line.rest);

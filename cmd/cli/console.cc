@@ -42,14 +42,22 @@ std::string message_line(std::string_view prefix, int color, std::string_view te
                  : fmt::format("{} {}\n", prefix, shown);
 }
 
+/// Precedes the text of each error. It is set before any thread is started.
+std::string& error_prefix() {
+  static auto* const prefix = new std::string;  // threads may outlive main()
+  return *prefix;
+}
+
 void print_diagnostic(const Diagnostic& diagnostic) {
   constexpr int kRed = 31, kYellow = 33, kCyan = 36;
   if (diagnostic.level == Level::kError)
     job_pulse::on_error(diagnostic.code ? without_record_text(*diagnostic.code, diagnostic.text)
                                         : diagnostic.text);
-  std::string lines =
-      message_line("spool:", diagnostic.level == Level::kError ? kRed : kYellow,
-                   (diagnostic.level == Level::kWarning ? "warning: " : "") + diagnostic.text);
+  std::string lines = diagnostic.level == Level::kError
+                          ? message_line("spool:", kRed, error_prefix() + diagnostic.text)
+                          : message_line("spool:", kYellow,
+                                         (diagnostic.level == Level::kWarning ? "warning: " : "") +
+                                             diagnostic.text);
   for (const std::string& hint : diagnostic.hints)
     if (!hint.empty()) lines += message_line("hint:", kCyan, hint);
   const std::lock_guard guard(stderr_mutex);
@@ -123,6 +131,8 @@ void configure_console(std::string_view command, const Args& args) {
                                    .terminal = is_attended(),
                                    .saves_position = commits || resumes});
   set_location_options(location_options_of(args));
+  if (const std::string name = args.value("name").value_or(""); !name.empty())
+    error_prefix() = fmt::format("job '{}': ", name);
 }
 
 std::string other_properties_for_hint(const Args& args) {
@@ -145,17 +155,23 @@ std::string command_without_program(std::string_view command, const std::vector<
   const auto is_among = [](const OptionDef& o, OptionNames names) {
     return std::count(names.begin(), names.end(), o.name) > 0;
   };
+  const auto is_kept = [&](const OptionDef* o) {
+    return args.has(*o) && o->heading != declared::kPrograms[0].heading &&
+           o->heading != declared::kRetries[0].heading &&
+           !is_among(*o, {"linger", "rate", "dead-letter", "follow"}) &&
+           !is_among(*o, {"name", "expect-run", "expect-result"}) && !is_among(*o, dropped);
+  };
+  const CommandDef& definition = *find_command(command);
+  // A variable without any expression would be a usage error.
+  const bool keeps_variables =
+      std::ranges::any_of(options_named(definition, declared::kAnExpression), is_kept);
   std::string out(command);
   for (const std::string& word : words)
     out += ' ' + shell_word(word);
-  for (const OptionDef& o : find_command(command)->options) {
-    if (!args.has(o) || o.heading == declared::kPrograms[0].heading ||
-        o.heading == declared::kRetries[0].heading ||
-        is_among(o, {"linger", "rate", "dead-letter", "follow"}) ||
-        is_among(o, {"name", "expect-run", "expect-result"}) || is_among(o, dropped))
-      continue;
+  for (const OptionDef& o : definition.options) {
+    if (!is_kept(&o)) continue;
     if (o.kind == OptionKind::kPairs) {
-      out += pairs_as_typed(args, o);
+      if (keeps_variables) out += pairs_as_typed(args, o);
       continue;
     }
     const std::vector<std::string> values = args.list(o);

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/nearest.h"
+#include "cli/context.h"
 #include "cli/help.h"
 #include "cli/subcommands.h"
 
@@ -15,7 +16,8 @@ namespace {
 
 /// An option or an action of others, with what is written here.
 struct ForeignWord {
-  std::string_view command;  ///< of ours, behind which it was written; empty: none, or any
+  /// The command of ours after which it was written, perhaps with an action. Empty: none, or any.
+  std::string_view command;
   std::string_view word;
   std::string_view here;
 };
@@ -36,7 +38,9 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"topics", "--delete", "'spool topics delete TOPIC'"},
     {"topics", "--entity-name", "an argument, as in 'spool topics describe TOPIC'"},
     {"topics", "--entity-type", "'spool topics' without it"},
-    {"topics", "--all", "'spool topics describe TOPIC -J' to see all configs"},
+    {"topics describe", "--all", "'spool topics describe TOPIC -J' to see all configs"},
+    {"topics list", "--all", "--internal to list the internal topics too"},
+    {"topics trim", "--all", "-o end to delete all records"},
     {"topics", "--add-config", "-c K=V"},
     {"topics", "--time", "--at TIME, or start, or end"},
     {"topics", "--topic-partitions", "-p LIST after the topic"},
@@ -251,8 +255,10 @@ std::string typo_hint(const Nearest& nearest) {
 std::string foreign_hint(const CommandDef& command, std::string_view word) {
   // The general hints are about topics and records, which no subcommand handles.
   const bool general = last_word(command) == command.name;
+  const std::string with_action = fmt::format("{} {}", command.name, typed_action);
   for (const ForeignWord& f : kForeignWords)
-    if (f.word == word && (f.command.empty() ? general : f.command == command.name))
+    if (f.word == word &&
+        (f.command.empty() ? general : f.command == command.name || f.command == with_action))
       return fmt::format("use {}", f.here);
   return {};
 }

@@ -9,6 +9,7 @@
 #include "base/host_name.h"
 #include "base/long_wait.h"
 #include "base/printable.h"
+#include "cli/console.h"
 #include "cli/upkeep_process.h"
 #include "engine/health/job_reporter.h"
 #include "engine/health/status_topic.h"
@@ -124,6 +125,11 @@ Result<void> begin_named_job(std::string_view command, const Args& args, const E
   named_job = new JobReporter(*name, ReportTracker(std::move(report), has_resume_file, steady_ms()),
                               endpoint.engine.counters, console(), {store, compact_what_was_kept});
   return {};
+}
+
+void name_misused_job(const CommandDef& command, const std::vector<std::string>& words) {
+  const auto args = parse_options(command, reporting_words(command, words, false));
+  if (args && args->has("name")) configure_console(command.name, *args);
 }
 
 void report_misused_job(const CommandDef& command, const std::vector<std::string>& words) {

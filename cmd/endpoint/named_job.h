@@ -15,6 +15,8 @@ namespace spool {
 /// Call it before any thread is started. Errc::kUsage.
 [[nodiscard]] Result<void> begin_named_job(std::string_view command, const Args& args,
                                            const Endpoint& endpoint);
+/// Makes the errors name the job of a command line that cannot be parsed as a whole.
+void name_misused_job(const CommandDef& command, const std::vector<std::string>& words);
 /// After a usage error: reports that as a failed run, unless begin_named_job() has got so far, or
 /// the mistake is in the options that say where. `words` follow the command's name.
 void report_misused_job(const CommandDef& command, const std::vector<std::string>& words);

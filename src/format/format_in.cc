@@ -131,7 +131,7 @@ struct InputParser::Input {
 
 Result<InputParser> InputParser::compile(std::string_view format,
                                          std::optional<std::string_view> null_marker) {
-  TRY(refuse_format_name(format));
+  TRY(refuse_format_name(format, FormatUse::kInput));
   InputParser out;
   out.null_marker_ = null_marker;
   TRY_ASSIGN(out.ops_, compile_ops(format, 1, false));

@@ -95,7 +95,7 @@ std::string unknown_modifier(const FormatToken& token, std::string_view known) {
 }  // namespace
 
 Result<OutputFormat> OutputFormat::compile(std::string_view format, std::string_view null_marker) {
-  TRY(refuse_format_name(format));
+  TRY(refuse_format_name(format, FormatUse::kOutput));
   OutputFormat out;
   out.null_marker_ = null_marker;
   TRY_ASSIGN(out.ops_, compile_ops(format, 1, false));

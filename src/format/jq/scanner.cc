@@ -5,9 +5,25 @@
 #include "base/shell_words.h"
 #include "format/escapes.h"
 #include "format/jq/json_text.h"
+#include "format/jq/variables.h"
 #include "format/values.h"
 
 namespace spool::jq {
+namespace {
+
+/// Returns the options that give jq the variables which `program` may use, each before a blank.
+std::string variables_for_jq(std::string_view program) {
+  std::string out;
+  for (const auto& [name, text, is_json, file] : command_settings().variables) {
+    if (program.find('$' + name) == program.npos && program.find("$ARGS") == program.npos) continue;
+    const std::string_view option =
+        file ? (is_json ? "slurpfile" : "rawfile") : (is_json ? "argjson" : "arg");
+    out += fmt::format("--{} {} {} ", option, shell_word(name), shell_word(file.value_or(text)));
+  }
+  return out;
+}
+
+}  // namespace
 
 bool starts_number(std::string_view text) {
   if (text.starts_with('.')) text.remove_prefix(1);
@@ -92,15 +108,19 @@ void Scanner::refuse(std::string_view where, std::string_view what, std::string 
   at_ = text_.size();
   if (error) return;
   constexpr std::size_t kRepeatedMax = 500;
-  // jq knows nothing about the record.
-  std::string program =
-      text_.size() <= kRepeatedMax && !program_.sees_record ? std::string(text_) : "...";
+  // jq knows nothing about the record, or about tables.
+  const bool is_portable = !program_.sees_record && command_settings().tables.empty();
+  std::string program = text_.size() <= kRepeatedMax && is_portable ? std::string(text_) : "...";
   if (program_.role == JsonQuery::Role::kFilter && !program.starts_with("select("))
     program = "select(" + program + ")";
-  if (hint.empty())
-    hint =
-        "for what spool-json(7) lacks, pipe to jq: --pipe " +
-        shell_word((where.starts_with("inputs") ? "jq -n -rc " : "jq -rc ") + shell_word(program));
+  if (hint.empty()) {
+    const std::string variables = variables_for_jq(text_);
+    hint = fmt::format(
+        "for what spool-json(7) lacks, {}pipe to jq: --pipe {}",
+        variables.empty() ? "" : "move the variables too, and ",
+        shell_word(fmt::format("jq {}-rc {}{}", where.starts_with("inputs") ? "-n " : "", variables,
+                               shell_word(program))));
+  }
   error = Error{.code = Errc::kUsage,
                 .context = fmt::format("{} {}: {} at position {}", program_.option,
                                        in_quotes(text_), what, where.data() - text_.data() + 1),

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
 #include "format/cell_type.h"
 
 namespace spool {
@@ -16,6 +17,10 @@ namespace spool {
 
 /// Returns "1250 or 1.250" for 1,250, whose mark may be a thousands separator or a decimal mark.
 [[nodiscard]] std::optional<std::string> two_readings(std::string_view text);
+
+/// For a cell with two readings: how to load its column in either meaning. Empty for another cell.
+/// `name` is the column's name as a JSON string.
+[[nodiscard]] Hints hints_for_readings(std::string_view name, std::string_view text);
 
 /// Returns whether a cell is a number, perhaps with a currency or percent sign, a date or a time.
 [[nodiscard]] bool is_number_or_date(std::string_view text);
