@@ -77,21 +77,22 @@ def test_a_refused_file_fails_a_follower_while_it_waits(root):
            "--name j")
     run.start(job, "out")
     eventually("the catch-up", lambda: row(run)["state"] == "OK")
-    for cure in "remove", "correct":
+    # The rows of a removed file are never stored.
+    for name, cure, state in ("b.csv", "correct", "OK"), ("c.csv", "remove", "LOST"):
         run.append("b.tmp", "n\nx\n")
-        (run.folder / "b.tmp").rename(run.folder / "b.csv")
+        (run.folder / "b.tmp").rename(run.folder / name)
         eventually("the refusal", lambda: row(run)["state"] == "FAILING")
         Server.running[-1].kill()
         Server.running[-1].wait()
         before = row(run)["last_report"]
         run.start(job, "out")
         eventually("the restart", lambda before=before: row(run)["last_report"] > before)
-        assert "b.csv" in row(run)["reason"], row(run)
+        assert name in row(run)["reason"], row(run)
         if cure == "remove":
-            (run.folder / "b.csv").unlink()
+            (run.folder / name).unlink()
         else:
-            (run.folder / "b.csv").write_text("n\n2\n")
-        eventually("the cure", lambda: row(run)["state"] == "OK")
+            (run.folder / name).write_text("n\n2\n")
+        eventually("the cure", lambda state=state: row(run)["state"] == state)
 
 
 def test_a_loss_outlasts_the_next_runs(root):

@@ -79,7 +79,8 @@ def rotation_packed_after_it_was_read():
 
 
 def withdrawn_upload():
-    for n, mode in enumerate(("--settle 1h", "--settle 1h --transaction", "--transaction", "--complete", "--settle 1h -w")):
+    modes = "--settle 1h", "--settle 1h --transaction", "--transaction", "--complete", "--settle 1h -w"
+    for n, mode in enumerate(modes):
         load = f"spool produce t{n} 'a*' --resume job{n} {mode}"
         with Path("a").open("w") as upload:
             print("1\n2", end="", file=upload, flush=True)
@@ -106,7 +107,8 @@ def follower_is_lost():
 
 def resaved_table():
     with broker() as address:
-        for n, (save, where) in enumerate(((">a", ""), (">new; mv new a", f"-b {address}"), (">new; mv a a~; mv new a", ""))):
+        ways = (">a", ""), (">new; mv new a", f"-b {address}"), (">new; mv a a~; mv new a", "")
+        for n, (save, where) in enumerate(ways):
             load = f"spool produce t{n} a --input csv --columns eur:int --resume job{n} {where}"
             stops(f"rm -f a*; {TABLE} >a; {load}", status=5)
             run(f"{RESAVED} {save}")
