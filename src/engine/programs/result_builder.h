@@ -73,7 +73,7 @@ class ResultBuilder {
   ///
   /// The exception is a tombstone that the command got by itself, and saw only as an empty
   /// value. It is added to the results, so that its key is deleted in the target too. With several
-  /// input topics it is dropped with a warning, because it might delete another topic's key.
+  /// input topics it is a bad record, because it might delete another topic's key.
   [[nodiscard]] Result<void> add_no_output(const ResultOrigin& origin, Pass pass);
   /// Adds `origin.original`, which is a tombstone, as its own result.
   [[nodiscard]] Result<void> add_tombstone(const ResultOrigin& origin, Pass pass);
@@ -139,7 +139,6 @@ class ResultBuilder {
     kLostKey,
     kNullKey,
     kTombstone,
-    kDroppedTombstone,
     kSpreadKey,
     kKeySchema,
     kStateKey,
