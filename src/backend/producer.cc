@@ -283,7 +283,8 @@ Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
     topic->derive_settings();
   }
   topic->may_sample_ = options_.has_crc32_keys && !options_.partition && !options_.partitioner &&
-                       topic->kind_ == PartitionerKind::kMurmur2;
+                       topic->kind_ == PartitionerKind::kMurmur2 &&
+                       options_.copy != ProducerOptions::Copy::kBatches;
   if (resume_) topic->keep_placement(*resume_);
   if (options_.folds_partitions && (resume_ || created_.contains(info.name)))
     topic->folds_ = TopicProducer::Folds::kYes;

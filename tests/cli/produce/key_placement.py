@@ -6,7 +6,7 @@ import os
 import random
 
 import search_path  # noqa: F401
-from harness import equal, main
+from harness import Server, equal, main
 from shell import Shell
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
@@ -26,9 +26,9 @@ def split_keys(run, topic):
     return len(found) - len({line.split()[0] for line in found})
 
 
-def test_the_keys_of_a_compacted_topic_choose_the_hash(root):
+def test_the_keys_of_a_topic_choose_the_hash(root):
     for run in Shell(root), Shell(root, served=True):
-        run(f"produce t -K: --partitions 3 {COMPACT} --partitioner crc32", text=keys(0, 100))
+        run("produce t -K: --partitions 3 --partitioner crc32", text=keys(0, 100))
         run("produce source -K:", text=keys(0, 100))
         run.append("in", keys(0, 100))
         for line in ("produce t in -K:", "produce t in -K: --resume state", "produce t in -K: --pipe cat",
@@ -37,12 +37,26 @@ def test_the_keys_of_a_compacted_topic_choose_the_hash(root):
             run(line)
             said = run.said
             equal((line, said, split_keys(run, "t")), (line, "", 0))
-        for n, (config, choice) in enumerate((("", ""), (COMPACT, "--partitioner murmur2"),
+        for n, (config, choice) in enumerate((("", "--partitioner murmur2"),
                                               (COMPACT, "-X partitioner=murmur2_random"))):
             if "-X" not in choice or "-b" in run.where:
                 run(f"produce u{n} in -K: --partitions 3 {config} --partitioner crc32")
                 run(f"produce u{n} in -K: {choice}")
                 assert split_keys(run, f"u{n}") > 0, choice
+
+
+def test_a_target_that_may_not_be_read_keeps_murmur2(root):
+    run = Shell(root)
+    run("produce t -K: --partitions 3 --partitioner crc32", text=keys(0, 100))
+    run("produce hashed -K: --partitions 3", text=keys(100, 150))
+    run("serve acls create --allow-principal User:* --operation write --topic t")
+    server = Server(run.folder / "log", "-c",
+                    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+    run.where = ["-b", server.address]
+    run("produce t -K:", text=keys(100, 150))
+    equal(run.said, "")
+    run.where = ["-d", "log"]
+    equal(places(run, "hashed") - places(run, "t"), set())
 
 
 def test_the_evidence_for_crc32(root):
