@@ -4,7 +4,8 @@
 ///     spool_writer_sim [FIRST_SEED] [COUNT]    counts the endings; status 1 if something broke
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
-/// With --workers, --memories or --files first, the schedules are those of the header of that name.
+/// With --workers, --memories, --totals or --files first, the header of that name has the
+/// schedules.
 /// schedule.h describes those of --sources, --targets, --refusals, --transactions, --backups,
 /// --stages and --markers.
 
@@ -22,6 +23,7 @@
 #include "files.h"
 #include "memories.h"
 #include "schedule.h"
+#include "totals.h"
 #include "workers.h"
 #include "world.h"
 
@@ -84,6 +86,7 @@ int main(int argc, char** argv) {
   const std::string_view kind = argc > 1 ? argv[1] : "";
   const auto run = kind == "--workers"        ? run_workers
                    : kind == "--memories"     ? run_memories
+                   : kind == "--totals"       ? run_totals
                    : kind == "--files"        ? run_files
                    : kind == "--sources"      ? run_sources
                    : kind == "--targets"      ? run_targets
