@@ -230,7 +230,7 @@ class Links(run.Bench):
             return self.seconds(argv)
 
         def ours():
-            state = ["--resume", self.fresh("state")] if resume else []
+            state = ["--resume", self.fresh("state"), "--resend-doubtful"] if resume else []
             return produce(self.ours("produce", topic, "-K", " ", file, *how, *state, relay=relay))
 
         theirs = self.kcat(*KCAT_PRODUCE, "-z", codec or DEFAULT_CODEC, "-t", topic, "-K", " ", "-l", file, relay=relay)

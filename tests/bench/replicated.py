@@ -70,7 +70,8 @@ def resumed_load(bench, spool, side):
     jobs = itertools.count()
 
     def load(*where):
-        return bench.seconds([spool, "produce", "t", lines, "--resume", bench.path(f"{next(jobs)}.state"), *where])
+        return bench.seconds([spool, "produce", "t", lines, "--resume", bench.path(f"{next(jobs)}.state"),
+                              "--resend-doubtful", *where])
 
     runs = partial(load, "-d", side.directory), partial(load, "-b", side.servers)
     return bench.row("replicated-resume", "s", *bench.turns(bench.runs, *runs), "ratio", 1.2)

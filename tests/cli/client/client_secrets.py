@@ -125,8 +125,8 @@ def test_compression_levels(root):
     Path(root, "in").write_text("x\n")
     count = 0
     for level in ("zstd:22", "zstd:-1", "zstd:-131072", "zstd:12", "lz4:17", "gzip:9"):
-        for how in ((), ("--transaction",), ("--report",), (f"--resume={root}/state{count}",),
-                    ("-Xbroker.address.family=v4",)):
+        for how in ((), ("--transaction",), ("--report",),
+                    (f"--resume={root}/state{count}", "--resend-doubtful"), ("-Xbroker.address.family=v4",)):
             err = run("produce", "t", root + "/in", "-b", address, "-z", level, *how)[1]
             by_librdkafka = how == ("-Xbroker.address.family=v4",)
             equal((level, how, "using zstd level" in err),
