@@ -124,7 +124,8 @@ def test_the_end_is_found_before_the_tables_load(root):
     run("produce in", text='{"n":0,"k":"a"}\n')
     load = open_transaction(run, [("a", 2)])
     jobs = []
-    for run.where in ["-d", "log"], run.where:
+    for where in ["-d", "log"], run.where:
+        run.where = where
         for start in "-o end", f"--reset latest -g g{len(jobs)}":
             jobs.append(run.start(f"consume in -f -v {start} {JOIN}", f"job{len(jobs)}"))
     for printed in jobs:

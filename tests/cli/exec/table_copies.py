@@ -138,7 +138,7 @@ def test_a_command_must_answer_a_tombstone_of_several_inputs(root):
     run(f"consume a b -g g --to out {silent} --dead-letter dead")
     equal((records(run, "out"), records(run, "dead")), (["1:x"], ["1:NULL"]))
     run(f"replay a b --to-topic copy --speed max {silent}", 5)
-    for name, options, wanted in (("skip", f"a b {silent} --key-from '$key' --on-bad skip", ["1:x"]),
+    for name, options, wanted in (("skip", f"a b {silent} --where '$value != null'", ["1:x"]),
                                   ("one", f"b {silent}", ["1:NULL"]), ("line", "a b --exec cat", ["1:NULL", "1:x"])):
         run(f"consume {options} -g {name} --to {name}")
         equal(sorted(records(run, name)), wanted)
