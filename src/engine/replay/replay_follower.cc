@@ -15,11 +15,32 @@ constexpr std::int64_t kBacklogEveryMs = 1000;
 
 }  // namespace
 
+std::vector<PartitionReader*> take_next_merge(std::vector<PartitionReader*>& readers,
+                                              const ConsumeOptions& options) {
+  if (readers.empty() || !options.group.pipes_all()) return std::exchange(readers, {});
+  const auto target_of = [](const PartitionReader* reader) {
+    return static_cast<const ReplaySource*>(reader)->target;
+  };
+  const auto taken = std::ranges::stable_partition(
+      readers, [first = target_of(readers.front())](const auto* other) { return other != first; },
+      target_of);
+  std::vector<PartitionReader*> out(taken.begin(), taken.end());
+  readers.erase(taken.begin(), taken.end());
+  return out;
+}
+
 void ReplayFollower::merge_backlog() {
-  std::vector<PartitionReader*> readers;
   for (ReplaySource& s : sources_)
-    readers.push_back(&s);
-  if (BacklogMerge::is_needed(readers)) merge_.emplace(*sources_.from().consumer, readers);
+    unmerged_.push_back(&s);
+  begin_next_merge();
+}
+
+void ReplayFollower::begin_next_merge() {
+  merge_.reset();
+  while (!merge_ && !unmerged_.empty()) {
+    merged_ = take_next_merge(unmerged_, options_.read);
+    if (BacklogMerge::is_needed(merged_)) merge_.emplace(*sources_.from().consumer, merged_);
+  }
 }
 
 bool ReplayFollower::has_news() const {
@@ -36,13 +57,14 @@ Result<PartitionReader*> ReplayFollower::next_merged() {
     return nullptr;
   }
   if (!merge_->done()) return reader;
-  for (ReplaySource& s : sources_) {
+  for (PartitionReader* const merged : merged_) {
+    auto& s = static_cast<ReplaySource&>(*merged);
     merge_->release(s);
     sources_.advance_to(s, s.position());
     if (!sources_.is_past_end_time()) s.end = kNoLimit;
     TRY(s.open(s.position(), Access::kInterleaved, sources_.size()));
   }
-  merge_.reset();
+  begin_next_merge();
   return nullptr;
 }
 

@@ -17,6 +17,11 @@
 
 namespace spool {
 
+/// Takes the sources out of `readers` that are to be merged by time next. That is all of them,
+/// except that --pipe has a run for each target, and so gets those of the first one's target.
+[[nodiscard]] std::vector<PartitionReader*> take_next_merge(std::vector<PartitionReader*>& readers,
+                                                            const ConsumeOptions& options);
+
 /// This class is for one thread, and borrows its arguments. The sources must be open.
 class ReplayFollower {
  public:
@@ -56,6 +61,7 @@ class ReplayFollower {
   [[nodiscard]] Result<bool> wait(bool caught_up, WaitSet set = {});
 
  private:
+  void begin_next_merge();
   [[nodiscard]] Result<PartitionReader*> next_merged();
   [[nodiscard]] Result<void> commit(bool caught_up);
 
@@ -64,8 +70,10 @@ class ReplayFollower {
   Restarts& restarts_;
   const ReplayOptions& options_;
   const std::optional<std::int64_t> timeout_ms_;
-  std::optional<BacklogMerge> merge_;  ///< It is set until the backlog is read.
-  bool round_has_input_ = false;       ///< The merge has returned a record in this round.
+  std::optional<BacklogMerge> merge_;       ///< It is set until the backlog is read.
+  std::vector<PartitionReader*> merged_;    ///< `merge_` reads these sources.
+  std::vector<PartitionReader*> unmerged_;  ///< These wait for a later merge.
+  bool round_has_input_ = false;            ///< The merge has returned a record in this round.
   /// This is the source whose turn it is.
   std::list<ReplaySource>::iterator turn_ = sources_.begin();
   /// The turn ends once PartitionReader::bytes() reaches this and a batch is complete. It is -1

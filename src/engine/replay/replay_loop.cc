@@ -147,10 +147,14 @@ Result<PartitionReader*> ReplayLoop::next_in_order() {
 
 Result<bool> ReplayLoop::run(bool merged) {
   const SourceTopics& from = sources_.from();
-  std::vector<PartitionReader*> readers;
+  std::vector<PartitionReader*> unmerged;
   for (ReplaySource& s : sources_)
-    readers.push_back(&s);
-  std::optional<TimeMerge> merge(merge_by_time(readers, options_.read, decoder_));
+    unmerged.push_back(&s);
+  std::optional<TimeMerge> merge;
+  const auto begin_merge = [&] {
+    merge.emplace(merge_by_time(take_next_merge(unmerged, options_.read), options_.read, decoder_));
+  };
+  begin_merge();
   CompactionRaceCheck compaction_race(*from.backend, *from.consumer);
   for (ReplaySource& s : sources_) {
     compaction_race.add(s);
@@ -160,10 +164,14 @@ Result<bool> ReplayLoop::run(bool merged) {
     if (must_stop()) return false;
     const auto reader = merged ? merge->next() : next_in_order();
     if (!reader) return fail(read_error(reader.error()));
+    if (*reader == nullptr && merged && !unmerged.empty()) {
+      begin_merge();
+      continue;
+    }
     if (*reader == nullptr) {
-      TRY_ASSIGN(const auto extended, compaction_race.read_on(*engine_.counters));
-      if (extended.empty()) break;
-      merge.emplace(merge_by_time(extended, options_.read, decoder_));
+      TRY_ASSIGN(unmerged, compaction_race.read_on(*engine_.counters));
+      if (unmerged.empty()) break;
+      begin_merge();
       for (ReplaySource& s : sources_)
         s.start = std::max(s.start, s.position());
       turn_ = sources_.begin();

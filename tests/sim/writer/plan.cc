@@ -119,7 +119,10 @@ Plan Plan::draw(World& world, Focus focus) {
   out.target_partitions = world.chance(50) ? out.streams : world.pick(1, 3);
   out.faults = draw_faults(world, out, focus);
   out.keyed = world.chance(40) || out.faults.any(Fault::kCompactSource, Fault::kCompactTarget);
-  out.filtered = out.job != Job::kProduce && world.chance(25);
+  // A filter on the value is refused between two compacted topics.
+  out.filtered =
+      out.job != Job::kProduce && world.chance(25) &&
+      !(out.faults.contains(Fault::kCompactSource) && out.faults.contains(Fault::kCompactTarget));
   out.hashed = out.target_partitions < out.streams || world.chance(30);
   out.trickle = out.job == Job::kReplay && world.chance(4);
   out.follow_percent = 50 * world.pick(0, 2);
