@@ -46,6 +46,12 @@ std::optional<ConfluentFrame> confluent_frame(std::optional<std::string_view> he
   return ConfluentFrame{from.substr(0, size), from.substr(size)};
 }
 
+bool is_framed(std::span<const HeaderView> headers, std::string_view header,
+               std::string_view data) {
+  const auto frame = confluent_frame(last_header(headers, header), data);
+  return frame && (frame->header_rest || frame->has_plausible_id());
+}
+
 std::string schema_id_text(const RecordView& record, bool key) {
   const auto& data = key ? record.key : record.value;
   const auto header = last_header(*record.headers, key ? kKeySchemaIdHeader : kValueSchemaIdHeader);

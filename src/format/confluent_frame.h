@@ -36,6 +36,9 @@ struct ConfluentFrame {
 /// Takes the id from `header` if there is one, and else from `data`. nullopt if it has none.
 [[nodiscard]] std::optional<ConfluentFrame> confluent_frame(std::optional<std::string_view> header,
                                                             std::string_view data);
+/// Whether `data` has a plausible id, or the last of `headers` named `header` has an id for it.
+[[nodiscard]] bool is_framed(std::span<const HeaderView> headers, std::string_view header,
+                             std::string_view data);
 /// For the format verb %I: the schema id of the key or value as stored, or "-1".
 [[nodiscard]] std::string schema_id_text(const RecordView& record, bool key);
 /// The name of an unsupported framing that `data` starts like, or empty.

@@ -25,4 +25,12 @@ inline constexpr std::string_view kJobFault = "job";
   return error.subject == kJobFault;
 }
 
+/// The Error::subject of an error that an expression raises whatever the record is. The record
+/// counts as bad, as for any failed expression, but no hint suggests getting past it.
+inline constexpr std::string_view kExpressionFault = "expression";
+
+[[nodiscard]] inline bool is_expression_fault(const Error& error) {
+  return error.subject == kExpressionFault;
+}
+
 }  // namespace spool

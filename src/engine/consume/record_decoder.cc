@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "format/json_type.h"
+#include "runtime/job_fault.h"
 
 namespace spool {
 
@@ -35,11 +36,22 @@ Result<bool> RecordDecoder::selects(const FetchedRecord& stored) {
   return verdict == Verdict::kWanted;
 }
 
+/// Returns whether the record is bad only because its value is blank, and may be filtered out.
+bool RecordDecoder::is_ignorable_blank(const TopicPartition& at) const {
+  const bool blames_value = bad_.skip_cause == RecordCounters::Cause::kNotJson ||
+                            bad_.skip_cause == RecordCounters::Cause::kNoObject;
+  return blames_value && is_compacted && decoded_->value && is_blank_value(*decoded_->value) &&
+         !is_compacted(at.topic);
+}
+
 /// Returns the error of the bad record, with its partition, its offset and a hint.
 Error RecordDecoder::bad_record_error(const FetchedRecord& stored) const {
   if (bad_.fault == RecordFault::kUndecodable)
     return bad_.why.with_hint(std::string(policy_.skip_hint(bad_.fault)));
-  return bad_.why.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()))
+  Error error =
+      bad_.why.at(fmt::format("{} offset {}", stored.log.name(), stored.record.offset.value()));
+  if (is_expression_fault(error)) return error;
+  return error
       .with_hint(std::string(serdes_.value ? "" : schema_hint(decoded_->value.value_or(""))))
       .with_hint(std::string(policy_.skip_hint(bad_.fault)));
 }
@@ -89,7 +101,8 @@ Result<RecordDecoder::Verdict> RecordDecoder::decode(const FetchedRecord& stored
           decode_in_place(serdes_.value.get(), stored.log.at.topic, record_, record_.value, value_);
       !done)
     return failed("value", done.error());
-  return verdict_of(filter_.test_value(record_, stored.log.at.topic, stored.log.at.partition));
+  return verdict_of(filter_.test_value(record_, stored.log.at.topic, stored.log.at.partition),
+                    stored.log.at);
 }
 
 }  // namespace spool

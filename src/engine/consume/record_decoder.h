@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "backend/partition_reader.h"
+#include "engine/consume/compacted_topics.h"
 #include "engine/consume/record_filter.h"
 #include "format/schema/serde.h"
 #include "runtime/record_counters.h"
@@ -32,6 +33,9 @@ class RecordDecoder {
   /// If set, select() calls this on each selected record, and returns its error. consume uses it to
   /// stop at a field for which `--csv '*'` has no column.
   std::function<Result<void>(const RecordView&)> check;
+  /// If set, a blank value on which --jq or `--csv '*'` fails is filtered out, unless this is true
+  /// for its topic. Otherwise such a record is bad, so a worker thread leaves it to its caller.
+  IsCompacted is_compacted;
 
   /// The result of select(), valid until the decoder's next call. Both pointers are null if the
   /// record is filtered out or skipped. Otherwise one is set, and the record is counted as read.
@@ -71,7 +75,7 @@ class RecordDecoder {
   [[nodiscard]] Result<Verdict> decide(const FetchedRecord& stored) {
     if ((serdes_.key || serdes_.value) && !stored.batch.control()) return decode(stored);
     decoded_ = &stored.record;
-    return verdict_of(filter_.test(*decoded_, stored.log.at));
+    return verdict_of(filter_.test(*decoded_, stored.log.at), stored.log.at);
   }
   [[nodiscard]] const RecordFilter& filter() const { return filter_; }
   /// Returns the decoded record, after decide() has returned Verdict::kWanted.
@@ -81,12 +85,14 @@ class RecordDecoder {
   [[nodiscard]] std::optional<schema::Serdes> snapshot() const;
 
  private:
-  [[nodiscard]] Result<Verdict> verdict_of(RecordFilter::Outcome outcome) {
+  [[nodiscard]] Result<Verdict> verdict_of(RecordFilter::Outcome outcome,
+                                           const TopicPartition& at) {
     if (outcome) return *outcome ? Verdict::kWanted : Verdict::kFiltered;
     if (outcome.error().why.code == Errc::kUsage) return fail(outcome.error().why);
     bad_ = std::move(outcome.error());
-    return Verdict::kBad;
+    return is_ignorable_blank(at) ? Verdict::kFiltered : Verdict::kBad;
   }
+  [[nodiscard]] bool is_ignorable_blank(const TopicPartition& at) const;
   [[nodiscard]] Result<void> apply_check(const FetchedRecord& stored) const;
   [[nodiscard]] Result<Verdict> decode(const FetchedRecord& stored);
   [[nodiscard]] Result<Selection> leave_out(const FetchedRecord& stored, Verdict verdict,

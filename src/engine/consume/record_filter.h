@@ -77,6 +77,7 @@ class RecordFilter {
   /// empty set means that none are known, as with --invert-match.
   [[nodiscard]] const LiteralSet& required() const { return required_; }
   [[nodiscard]] const std::vector<JsonQuery>& where() const { return where_; }
+  [[nodiscard]] const std::optional<JsonQuery>& jq() const { return jq_; }
 
   /// Reports likely mistakes in the options, given the records so far. An example is a --grep for a
   /// letter that the values spell as a JSON escape.

@@ -116,7 +116,8 @@ Result<bool> CopySink::send(ReplaySource& source) {
   }
   if (copied_ids_ != nullptr) {
     copied_ids_->note_read(source.at().topic, target.name(), {copy.key, copy.value, copy.headers});
-    copied_ids_->note_written({copy.key, copy.value, copy.headers});
+    if (const auto fits = copied_ids_->check_written({copy.key, copy.value, copy.headers}); !fits)
+      return fail(source.at_offset(record.offset, fits.error()));
   }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
   tally_.bytes += static_cast<std::int64_t>(copy.bytes());

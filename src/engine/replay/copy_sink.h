@@ -18,7 +18,7 @@ namespace spool {
 /// record, skip_if_stored() must precede accept(), because it chooses the target's partition.
 class CopySink final : public ReplaySink {
  public:
-  /// `copied_ids` warns of a schema ID that means something else in the target's schema registry.
+  /// `copied_ids` finds a schema ID that means something else in the target's schema registry.
   /// It is null unless the two sides have different registries.
   CopySink(ReplayCheckpoints& checkpoints, ReplayDeadLetters& dead_letters, ReplayTally& tally,
            schema::CopiedIds* copied_ids, const ReplayOptions& options, const EngineContext& engine)

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
+#include "engine/consume/compacted_topics.h"
+#include "engine/programs/framed_targets.h"
+
 namespace spool {
 
-Result<void> ProgramSink::start() {
+Result<void> ProgramSink::start(Backend& target) {
   using Copies = ResultRoute::Copies;
   ConsumeOptions options = options_.read;
   ProgramDriver::Job job{.rules = {},
@@ -29,12 +32,14 @@ Result<void> ProgramSink::start() {
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // A result cannot choose among the targets.
   if (copied_ids_ != nullptr)
-    job.rules.on_shaped = [this](const ProducerRecord& record) {
-      copied_ids_->note_written({record.key,
-                                 options_.result_schemas.value_schema ? std::nullopt : record.value,
-                                 record.headers});
+    job.rules.on_shaped = [this](const ProducerRecord& record, const TopicInfo& /*topic*/) {
+      return copied_ids_->check_written(
+          {record.key, options_.result_schemas.value_schema ? std::nullopt : record.value,
+           record.headers});
     };
   guard_ = DelimiterGuard(job.rules, options.csv.has_value());
+  guard_framed_targets(job.rules, target);
+  job.rules.is_compacted = compacted_topics_of(*sources_.from().backend);
   TRY(program_.start(std::move(job)));
   dead_letters_.on_program_started();
   return {};

@@ -13,7 +13,7 @@ namespace spool {
 /// dead letters are open, and before the first record.
 class ProgramSink final : public ReplaySink {
  public:
-  /// `copied_ids` warns of a schema ID that means something else in the target's schema registry.
+  /// `copied_ids` finds a schema ID that means something else in the target's schema registry.
   /// It is null unless the two sides have different registries.
   ProgramSink(ProgramDriver& program, ReplaySources& sources, ReplayDeadLetters& dead_letters,
               schema::CopiedIds* copied_ids, const Printer& printer, const ReplayOptions& options,
@@ -28,7 +28,7 @@ class ProgramSink final : public ReplaySink {
 
   /// Starts the driver, and tells it the target of each source and whether results keep their
   /// partition number. Starting may store results that an interrupted run has left.
-  [[nodiscard]] Result<void> start();
+  [[nodiscard]] Result<void> start(Backend& target);
   /// Gives the driver `decoded`, the source's current record after schema decoding. A record that a
   /// broker refused in an earlier attempt becomes a dead letter instead. Returns true or an error,
   /// such as the program's failure.

@@ -24,6 +24,9 @@ class NumberType final : public JsonType {
 };
 
 constexpr std::array kUnitNames{"days", "seconds", "milliseconds", "microseconds", "nanoseconds"};
+constexpr std::string_view kPlainSeconds =
+    "cannot compare $timestamp, in milliseconds, with a number that looks like seconds; for "
+    "seconds, use $timestamp / 1000";
 const NumberType decimal_type{};
 const NumberType record_time_type{};
 const std::array<NumberType, kUnitNames.size()> time_types{};
@@ -179,7 +182,11 @@ void check_compared_times(Run& run, const Value& a, const Value& b) {
   const auto& [time, other] = a.type == &record_time_type ? std::tie(a, b) : std::tie(b, a);
   if (time.type != &record_time_type || unit_of(other) || time.to_number() < kSecondsEnd) return;
   if (const auto n = quantity(run, other); n >= kSecondsMin && n < kSecondsEnd)
-    throw MixedTimeUnits{TimeUnit::kMilliseconds, TimeUnit::kSeconds};
+    run.raise(Value::string(kPlainSeconds));
+}
+
+bool has_met_plain_seconds(const Run& run) {
+  return run.error && run.error->is(Kind::kString) && run.error->chars == kPlainSeconds.data();
 }
 
 }  // namespace spool::jq

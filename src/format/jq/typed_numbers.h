@@ -40,7 +40,10 @@ struct MixedTimeUnits {
 /// Throws if both units are known, and differ.
 void check_units(std::optional<TimeUnit> a, std::optional<TimeUnit> b);
 /// The same for the sides of a comparison, unless both are strings. Beside `$timestamp`, a plain
-/// number such as 1769860800 counts as seconds.
+/// number such as 1769860800 looks like seconds. That raises an ordinary error, since the number
+/// may come from one record.
 void check_compared_times(Run& run, const Value& a, const Value& b);
+/// Whether Run::error is that one.
+[[nodiscard]] bool has_met_plain_seconds(const Run& run);
 
 }  // namespace spool::jq

@@ -13,6 +13,7 @@
 #include "backend/signals.h"
 #include "format/confluent_frame.h"
 #include "format/registry/client.h"
+#include "runtime/job_fault.h"
 
 namespace spool::schema {
 namespace {
@@ -88,21 +89,23 @@ class RegistryComparison final : public CopiedIds {
     }
   }
 
-  void note_written(const Record& record) override {
+  Result<void> check_written(const Record& record) override {
     for (Part& part : parts_) {
       const auto frame = part.pending.empty() ? std::nullopt : part.frame_of(record);
       if (!frame) continue;
       for (auto [at, end] = part.pending.equal_range(frame->id); at != end;
            at = part.pending.erase(at))
-        compare(part, at->second, *frame);
+        TRY(compare(part, at->second, *frame));
     }
+    return {};
   }
 
  private:
   struct Topic {
     std::string to;
     std::set<std::string, std::less<>> ids;
-    int unmatched = 0;
+    int unmatched = 0;  ///< ids that the source's registry lacks
+    int warnings = 0;
   };
   struct Part {
     std::string_view name;
@@ -117,9 +120,9 @@ class RegistryComparison final : public CopiedIds {
     }
   };
 
-  void compare(Part& part, const std::string& from, const ConfluentFrame& frame) {
+  Result<void> compare(Part& part, const std::string& from, const ConfluentFrame& frame) {
     Topic& topic = part.topics.at(from);
-    if (failed_ || topic.unmatched == kUnmatchedIdsMax) return;
+    if (failed_ || topic.unmatched == kUnmatchedIdsMax) return {};
     const std::string what =
         fmt::format("{}s copied to '{}' keep schema id {}", part.name, topic.to, frame.name());
     const auto before = source_.meaning(frame, fmt::format("{}-{}", from, part.name));
@@ -130,18 +133,21 @@ class RegistryComparison final : public CopiedIds {
       if (after.error().code != Errc::kCancelled)
         reporter_.warning(what + ", which may be another schema in the target's registry",
                           {"this run cannot compare the registries: " + after.error().message()});
-      return;
+      return {};
     }
-    if (before->empty() || *before != *after) ++topic.unmatched;
-    if (*before == *after) return;  // if neither has the id, the data is not framed
-    reporter_.warning(
-        fmt::format("{}, which is {} in the target's registry", what,
-                    after->empty() ? "unknown" : "another schema"),
-        {part.data == &Record::key
-             ? "to encode them again, pipe consume -J into produce -J, both with --key-schema "
-               "registry"
-             : "to encode them again, use -J --pipe cat --value-schema registry --to-value-schema "
-               "registry"});
+    if (before->empty()) ++topic.unmatched;
+    if (*before == *after) return {};  // if neither has the id, the data is not framed
+    const std::string text = fmt::format("{}, which is {} in the target's registry", what,
+                                         after->empty() ? "unknown" : "another schema");
+    const Hints hints{
+        part.data == &Record::key
+            ? "to encode them again, pipe consume -J into produce -J, both with --key-schema "
+              "registry"
+            : "to encode them again, use -J --pipe cat --value-schema registry --to-value-schema "
+              "registry"};
+    if (!before->empty() && !after->empty()) return fail(job_fault(text, hints));
+    if (++topic.warnings <= kUnmatchedIdsMax) reporter_.warning(text, hints);
+    return {};
   }
 
   ComparedRegistry source_;

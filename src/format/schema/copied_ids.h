@@ -1,5 +1,6 @@
 #pragma once
-/// Warns when a copy takes a schema id to a registry in which it means something else.
+/// Stops a copy before it takes a schema id to a registry in which that is another schema. Warns if
+/// a registry lacks the id, or cannot be asked.
 
 #include <memory>
 #include <optional>
@@ -30,8 +31,9 @@ class CopiedIds {
 
   /// A record of topic `from`, whose copy or results go to topic `to`.
   virtual void note_read(const std::string& from, const std::string& to, const Record& record) = 0;
-  /// Compares the schemas of its ids, if those were read and have not been compared yet.
-  virtual void note_written(const Record& record) = 0;
+  /// Compares the schemas of its ids, if those were read and have not passed yet. Fails with a
+  /// job_fault() if the record must not be stored.
+  [[nodiscard]] virtual Result<void> check_written(const Record& record) = 0;
 };
 
 }  // namespace spool::schema

@@ -53,8 +53,10 @@ def test_copies(root):
         old.add("t-key", '"string"')
         new.add("t-key", '"long"')
         run(root, "produce t --profile old --key-schema registry -k a", "text")
-        for more in ("", " -J --pipe cat"):
-            run(root, REPLAY + more, says="keys copied to 't' keep schema id 2, which is another schema")
+        for more in ("", " -J --pipe cat", " --dead-letter dead", " -J --exec cat --dead-letter dead"):
+            run(root, REPLAY + more, says="keys copied to 't' keep schema id 2, which is another schema", status=5)
+        equal(set(run(root, "consume t --profile new -F %K\\n").split()), {"-1"})
+        equal(run(root, "consume dead --profile old"), "")
         new.authorization = "other"
         run(root, REPLAY, says="cannot compare")
         os.remove(root + "/secret")
@@ -71,8 +73,8 @@ def test_results(root):
         run(root, f"{REPLAY} {ENCODE}")
         equal(run(root, "consume t --profile new --value-schema registry"), ANA * 2)
         run(root, f"{REPLAY} {ENCODE} --schema-registry {old.url}")
-        run(root, REPLAY, says=ENCODE)
-        equal(run(root, "consume t --profile new -F %I,").replace("\n", ""), "2,2,1,1,1,1,")
+        run(root, REPLAY, says=ENCODE, status=5)
+        equal(run(root, "consume t --profile new -F %I,").replace("\n", ""), "2,2,1,1,")
 
 
 def test_json_schema(root):
