@@ -1,5 +1,5 @@
 #pragma once
-/// Decides when produce, replay or `consume --to` prints the notice about absent fields. The notice
+/// Decides when produce, replay or `consume -g` prints the notice about absent fields. The notice
 /// names each field that an expression uses but that no record has had, such as the typing error in
 /// `--where .staus`. The expressions are those of --where, --jq, --key-from and --timestamp-from.
 /// JsonQuery collects the absent fields and prints the notice.
