@@ -4,6 +4,7 @@
 
 #include "backend/consumer.h"
 #include "backend/deletion/broker_defaults.h"
+#include "backend/served_defaults.h"
 #include "base/clock.h"
 
 namespace spool {
@@ -21,7 +22,8 @@ bool is_compacted_now(Backend& backend, const std::string& name) {
   const auto topic = consumer ? (*consumer)->find_topic(name) : fail(consumer.error());
   if (!topic) return true;
   // In a directory, may_be_compacted() is also true for a topic that was once compacted.
-  if (backend.store() != nullptr && topic->config_known) return topic->config.compacts();
+  if (const Store* const store = backend.store(); store != nullptr && topic->config_known)
+    return ServedDefaults(store->env()).merged(*topic)->config.compacts();
   return may_be_compacted(backend, *topic);
 }
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "backend/signals.h"
+#include "engine/produce/keyless_input.h"
 #include "engine/programs/dry_run/printing_producer.h"
 
 namespace spool {
@@ -84,6 +85,7 @@ Result<void> parse_files(Backend& backend, Producer& target, schema::Serdes& ser
       done = fail(done.error().code,
                   done.error().summary() + (names_line ? ", or before it" : "; nothing is stored"),
                   done.error().hints);
+      drop_futile_skip_hint(options, *producer, done.error());
       if (done.error().code == Errc::kTooLarge && limits_new_topic(*producer))
         done.error().hints.emplace_back(
             "the topic is not created yet, so use --config-topic max.message.bytes=N");

@@ -52,6 +52,11 @@ std::string with_nearest(const std::string& path, const std::string& nearest) {
   return nearest.empty() ? path : fmt::format("{} (did you mean .{}?)", path, nearest);
 }
 
+/// A job without a target topic has no way to process its records again.
+bool has_target(const JsonQuery::Job& job) {
+  return job.redo_hint != nullptr;
+}
+
 bool is_set(std::string_view variable) {
   return std::ranges::any_of(environment_variables().members(),
                              [&](const Member& m) { return m.name.text() == variable; });
@@ -82,7 +87,8 @@ FieldWatch::FieldWatch(Program& program, JsonQuery::Job& job) : program_(program
     command_settings().reporter.warning(
         fmt::format("{} uses the environment variable {}, which is not set, and so is null",
                     program.option, printable(name)),
-        {"export it, pass it with --arg, or give it a default with //", job_.redo_hint({})});
+        {"export it, pass it with --arg, or give it a default with //",
+         has_target(job_) ? job_.redo_hint({}) : ""});
 }
 
 void FieldWatch::note_miss(WatchedPath& path, const Value& parent, std::string_view key) {
@@ -143,7 +149,7 @@ Diagnostic FieldWatch::notice() const {
   const WatchedPath* needed = nullptr;
   for (const Node* const node : named_) {
     const WatchedPath& path = *node->watched;
-    if (!path.missed || path.found) continue;
+    if (!path.missed || path.found || (path.is_optional && !has_target(job_))) continue;
     if (needed == nullptr && !path.is_optional) needed = &path;
     std::vector<std::string>& list = node->op == Op::kBuiltin ? patterns : fields;
     const std::string text = with_nearest(path.text, path.nearest);
@@ -164,7 +170,7 @@ Diagnostic FieldWatch::notice() const {
         R"(to treat such a record as an error, write capture("...") // error("no match"))");
   if (is_fruitless && needed->text.starts_with('.'))
     out.hints.push_back(fmt::format("if the field is optional, write {}?", needed->text));
-  if (needed != nullptr) out.hints.push_back(job_.redo_hint(starts_));
+  if (needed != nullptr && has_target(job_)) out.hints.push_back(job_.redo_hint(starts_));
   return out;
 }
 
