@@ -140,7 +140,7 @@ run spool consume queue -g gap --to gap --stream --tagged --run awk '$2 != 4'
 expect_err_has 'printed 1 tagged line fewer'
 spool produce colons -k a:b --value 1
 run spool consume colons -g colons -K: --stream --exec cat -f -c 1 --to colons
-expect_err_has 'the key contains its delimiter' "'colons' is also an input"
+expect_err_has 'the key contains the delimiter of -K' "'colons' is also an input"
 
 # A broker refuses a whole batch for one result.
 need_librdkafka

@@ -4,6 +4,7 @@
 
 import contextlib
 import itertools
+import re
 import subprocess
 from pathlib import Path
 from shlex import quote
@@ -38,13 +39,12 @@ def running(line):
 def earlier_stage_fails():
     run("seq 3 | spool produce in")
     for (command, failure), mode in itertools.product((
-            ("false | cat", "stage 1 of 2 (false) exited with status 1"),
-            ("cat | exit 7 | cat", "stage 2 of 3 (exit 7) exited with status 7"),
+            ("false | cat", "stage 1 of 2 exited with status 1"),
+            ("cat | exit 7 | cat", "stage 2 of 3 exited with status 7"),
             ("grep x missing | cat", "status 2"), ("grep x >missing/f | cat", "stage 1 of 2"),
             ('cat | grep "${UNSET:?}" | sort', "stage 2 of 3"), ('set -u; grep "$UNSET" | cat', "stage 1 of 2"),
-            ("LC_ALL=C exec grep x | cat", None),
             ("set -eu; cd . && (exit 7) | cat", "status 7"), ("false; exit $? | cat", "status 1"),
-            ("cat | cat &&\n exit 7 | gzip >t && mv t published", "stage 1 of 2 (exit 7)"),
+            ("cat | cat &&\n exit 7 | gzip >t && mv t published", "stage 1 of 2"),
             ("false || exit 7 | cat && ! false", "status 7"),
             ("grep x | cat", None), ("cd . && grep x 2>&1 | sort >t && cat t", None), ("cat; yes | head -n 0", None),
             ("tee t | diff - /dev/null | cat && cmp -s t /dev/null | cat", None), ("cat; false | cat || true", None),
@@ -62,14 +62,35 @@ def earlier_stage_fails():
 
 def last_stage_finds_nothing():
     run("seq 3 | spool produce in")
-    for command in "cat | grep x", "cd . && grep x", "set -e; diff - /dev/null >t":
+    for command in "cat | grep x", "cd . && grep x", "diff - /dev/null >t":
         equal(run(f"spool consume in --pipe {quote(command)}").err, "")
-        stops(f"spool consume in --exec {quote(command)}", status=1).hint("is no failure")
+        form = stops(f"spool consume in --exec {quote(command)}", status=1).option("no failure.* '(.*)'")
+        allowed = re.sub("(grep|diff).*", form.replace("grep ...", r"\g<0>"), command)
+        equal(run(f"spool consume in --exec {quote(allowed)}").err, "")
     for command in "grep x >missing/f", 'grep "${UNSET:?}"', "cat | grep -q x && touch never":
         stops(f"spool consume in --pipe {quote(command)}", status=1)
 
 
-def pipeline_means_the_same_as_in_sh():
+def last_hint_allows_a_stage():
+    run("seq 3 | tee in.txt | spool produce in")
+    for job in "consume in -g g --exec", "produce out in.txt --resume job --exec", "consume in -g p --pipe":
+        stopped = stops(f"spool {job} '(cat; exit 3) | tr 1 a'", status=1)
+        stopped.hint("was: tr 1 a")
+        last = stopped.err.split("\nspool: ")[0].splitlines()[-1]
+        assert "{ a || true; } | b" in last and "loses records" in last, stopped
+        run(f"spool {job} '{{ (cat; exit 3) || true; }} | tr 1 a'")
+    stops("spool consume in --exec 'cat | false'").lacks("true")
+
+
+def without_bash():
+    run("echo 1 | spool produce in; mkdir bin; ln -s $(type -P spool sh cat) bin")
+    for mode in "--exec", "--pipe":
+        way_on = stops(f"PATH=$PWD/bin spool consume in {mode} cat", status=1).option("--run sh -c")
+        equal(run(f"PATH=$PWD/bin spool consume in {way_on} cat").out, "1\n")
+    equal(run("PATH=$PWD/bin spool consume in -g g --offsets-from 'echo in 0 0' --run cat").out, "1\n")
+
+
+def pipeline_means_the_same_as_in_bash():
     run("echo record | spool produce in; echo inherited >nine")
     for command in ("cat|tr a-z A-Z;", """echo "a | b" 'c )' \\| $# $? $0 | cat # d | e""", "cat |\n # a | b\n cat",
                     "cat <<END | cat\na | $(echo b)\nEND", "exec cat | cat", "cat <&9 | cat", "cat | exit 3",
@@ -77,7 +98,7 @@ def pipeline_means_the_same_as_in_sh():
                     "case a in a|b) cat;; esac | cat", "! cat | false",
                     "(exit 7); echo $? | cat", "grep -c x <<END | cat && echo b\na\nEND", "yes | head -n 1",
                     "grep -E 'Sig(Ign|Blk)' /proc/self/status | cat", "echo $(echo a # it's\n) ') | b' | cat"):
-        want = Run(f"spool consume in -q 9<nine --run sh -c {quote(command)}")
+        want = Run(f"spool consume in -q 9<nine --run bash -c {quote(command)}")
         got = Run(f"spool consume in -q 9<nine --exec {quote(command)}")
         equal((command, got.status, got.out), (command, want.status, want.out))
 
@@ -156,6 +177,7 @@ def first_retry_commits_the_start():
             eventually(mode, lambda group=group: Run(f"spool groups export {group}").out == "in,0,0\n")
 
 
-main(earlier_stage_fails, last_stage_finds_nothing, pipeline_means_the_same_as_in_sh, signal_reaches_an_earlier_stage,
+main(earlier_stage_fails, last_stage_finds_nothing, last_hint_allows_a_stage, without_bash,
+     pipeline_means_the_same_as_in_bash, signal_reaches_an_earlier_stage,
      ten_failures_below_the_limit, state_key_in_two_partitions, finished_jobs_run_again, dead_letters_for_a_sink,
      emptied_sink, first_failure_commits_the_start, first_retry_commits_the_start)
