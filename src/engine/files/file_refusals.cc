@@ -11,7 +11,7 @@
 #include "base/shell_words.h"
 #include "engine/files/file_loader.h"
 #include "engine/files/rotation_rules.h"
-#include "format/indented_json.h"
+#include "format/readers/indented_json.h"
 
 namespace spool {
 namespace {

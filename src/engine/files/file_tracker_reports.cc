@@ -188,12 +188,9 @@ Result<void> FileTracker::report_unloaded(const FileSnapshot& snapshot, const Tr
     return report_shrunk(snapshot, f, *snapshot.at(f.active_path));
   std::string what = fmt::format("'{}' was replaced before any of it was loaded", f.path);
   Hints hints{"run the job more often, or shorten --settle"};
-  if (const FoundFile& now = *snapshot.at(f.active_path); now.version.size <= f.version.size) {
-    // A sender that has withdrawn an upload may be sending it again.
-    const bool is_retried = inspector_.is_being_written(now).value_or(true);
-    return is_retried ? report_skipped_text(std::move(what), std::move(hints))
-                      : report_lost_text(std::move(what), std::move(hints));
-  }
+  // A sender may have withdrawn the upload, and sent it again.
+  if (snapshot.at(f.active_path)->version.size <= f.version.size)
+    return report_skipped_text(std::move(what), std::move(hints));
   // A longer file may have all of the old text.
   options_.finder.reporter.warning(std::move(what), std::move(hints));
   return {};

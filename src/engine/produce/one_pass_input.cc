@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "engine/files/file_loader.h"
-#include "format/indented_json.h"
+#include "format/readers/indented_json.h"
 #include "runtime/write_all.h"
 
 namespace spool {

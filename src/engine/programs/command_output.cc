@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "format/indented_json.h"
+#include "format/readers/indented_json.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -58,7 +58,9 @@ Result<void> CommandOutput::parse(Buffer& text, bool eof) {
     return eof ? records_.add_no_output(origin_, pass_) : Result<void>();
   if (!framer_) TRY(begin());
   std::string_view rest = text.text();
-  if (may_be_indented_) {
+  // Only produce has an option that accepts the lines.
+  const bool passes_lines_on = records_.has_fragment_input() && rules_.framing.lines_hint.empty();
+  if (may_be_indented_ && !passes_lines_on) {
     const std::optional<bool> is_indented = begins_indented_json(rest);
     if (!is_indented && !eof) return {};
     may_be_indented_ = false;

@@ -107,7 +107,12 @@ class ResultBuilder {
   /// Notes a record that a run with several records gets.
   void note_input(const InputRecord& record) {
     oldest_input_ = std::min(oldest_input_, record.stored.timestamp);
+    const std::string_view value = record.stored.value.value_or("");
+    has_fragment_input_ = has_fragment_input_ || value.ends_with('{') || value.ends_with('[');
   }
+  /// Returns whether such a record has opened a JSON value, as a line of a log may. Output that
+  /// begins like indented JSON may then be several records that the program has passed on.
+  [[nodiscard]] bool has_fragment_input() const { return has_fragment_input_; }
   /// Returns whether the runner must collect the keys of the input partition `id` in
   /// ResultOrigin::keys. They are needed if a result's partition may depend on whether its key
   /// occurred in the input.
@@ -184,6 +189,7 @@ class ResultBuilder {
   /// Remembering them saves checking the name again.
   std::pair<int, std::string> checked_topic_{-1, {}};
   TimestampMs oldest_input_{INT64_MAX};
+  bool has_fragment_input_ = false;
   std::vector<HeaderView> headers_;
   std::vector<HeaderView> kept_headers_;
   std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;

@@ -101,6 +101,7 @@ Result<void> VerbatimCopy::cross_gap(PartitionReader& source) {
   const Offset start = source.fetcher->log_start;
   if (consumer_.options.follow) {
     TRY(retained_from(consumer_, *source.fetcher, end_));
+    consumer_.options.on_overtaken();
   } else {
     const Error gap{Errc::kConflict, 0,
                     fmt::format("{} in '{}' ends at offset {}, but the source starts at {}",

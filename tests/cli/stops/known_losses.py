@@ -86,6 +86,8 @@ def withdrawn_upload():
             print("1\n2", end="", file=upload, flush=True)
             run(load)
         run(f"rm a; {load}")
+    load = "spool produce resent a --resume resent --transaction --settle 1h"
+    run(f"echo broken >a; {load} && rm a && echo good >a && {load}")
     load = "spool produce t 'a*' --resume job --transaction -K:"
     stops(f"echo bad >a; {load}", status=5)
     run("rm a")

@@ -153,9 +153,17 @@ World::Exit FileLoad::run_command(bool follow, bool disturbed) {
       sender->lose_power();
   }
   const bool rejected = plan_.bad == BadJson::kRejected && disturbed;
-  if (!exit.killed && exit.status != status::kOk && !rejected)
+  const auto says = [&](std::string_view text) { return exit.said.find(text) != exit.said.npos; };
+  // An upload is only ever withdrawn before it has settled, which is no loss.
+  const bool has_lost =
+      !plan_.drops() && exit.status == status::kFailure && says("some input was lost");
+  const bool has_finished = exit.status == status::kOk || has_lost;
+  if (!exit.killed && !has_finished && !rejected)
     throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};
-  if (!exit.killed && exit.status == status::kOk && !disturbed)
+  if (!exit.killed && exit.status == status::kOk && !plan_.drops() &&
+      says("were not stored and are lost"))
+    throw Broken{"status 0 after a known loss: " + exit.said};
+  if (!exit.killed && has_finished && !disturbed)
     for (const auto& sender : senders_)
       sender->note_loaded(began);
   if (plan_.kind == LoadPlan::Kind::kDeliveries) check_deliveries();

@@ -1,4 +1,4 @@
-#include "format/indented_json.h"
+#include "format/readers/indented_json.h"
 
 #include <algorithm>
 #include <string>
