@@ -20,15 +20,18 @@ SPOOL = os.environ["SPOOL"]
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 ENVIRON = {k: v for k, v in os.environ.items() if not k.startswith("SPOOL_")} | {"LC_ALL": "C"}
 FILTERS = (
-    "cat", "tac", "rev", "nl", "wc -l", "wc -c", "md5sum", "sort", "sort -u", "head -n 3", "tail -n 2", "tail -n +2",
+    "cat", "tac", "rev", "nl", "wc -l", "wc -c", "md5sum", "sort", "sort -u", "tail -n 2", "tail -n +2",
     "grep DE", "grep nowhere", "grep -c nowhere", "grep -A1 DE", "grep DE | cut -d, -f2-", "grep nowhere | sort",
-    "sed G", "sed -n '2~7p'", "sed '$!N; s/\\n/ /'", "tr -d '\\n' | head -c 999", "tr , '\\n'", "fold -w 7",
+    "sed G", "sed -n '2~7p'", "sed '$!N; s/\\n/ /'", "tr , '\\n'", "fold -w 7",
     "paste - - -", "base64", "gzip | gunzip", "sort -r | head -n 1", "awk -F'[:,]' '{ s += $2; print s }'",
     "awk '!seen[$3]++'", "awk 'END { print NR }'", "jq -c 'select(.n > 50)'", "jq .", "jq -s 'map(.n) | add'",
-    "jq -r .country | sort | uniq -c", "cat | grep -q country && echo found",
+    "jq -r .country | sort | uniq -c",
     "{ read -r first; echo \"$first\"; sort; } | uniq",
     "tee >(sleep 0.1; wc -l) >/dev/null", "while read -r a _; do case $a in *n*|x) echo y;; esac; done | wc -l",
     "python3 -c 'import csv, sys; [print(len(row)) for row in csv.DictReader(sys.stdin)]'",
+    # A run that saves its position must discard the input that these leave unread.
+    "head -n 3 && cat >/dev/null", "tr -d '\\n' | head -c 999 && cat >/dev/null",
+    "cat | grep -q country && echo found && cat >/dev/null",
 )
 WAYS = list(itertools.product(("produce", "consume", "replay"), ("directory", "broker"), ("calm", "killed")))
 LINES = [json.dumps({"n": n, "country": country}) + "\n" for n in range(100) for country in ("DE", "US", "FR")]

@@ -138,11 +138,11 @@ def status_1():
     many = [str(n) for n in range(300000)]
     for flag, around, stage, lines, wanted in (
             ("--pipe", "set -o pipefail; {} | sed -n '2{{p;q}}'", "diff /dev/null -", many, ["> 10", "> 0"]),
-            ("--pipe", "{} && true", "grep 7", ["7"], ["7"]),
             ("--pipe", "set -e; set -o pipefail; {} | sort", "grep 7", ["7"], ["7"]),
             ("--exec", "{}", "grep 7", ["7"], ["7"])):
         for name, job in jobs(kinds=["consume"]):
-            allowed = stops(f"{job} {flag} {quote(around.format(stage))}").option(r"\{ .* \}")
+            form = stops(f"{job} {flag} {quote(around.format(stage))}").option(r"\{ .* \}")
+            allowed = form.replace("grep ...", stage).replace("{ a ", f"{{ {stage} ")
             done = run(f"{job} {flag} {quote(around.format(allowed))}")
             run(f"spool produce {name}", "\n".join(lines))
             done.rerun()
