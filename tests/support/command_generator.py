@@ -161,6 +161,9 @@ class Generator:
             flags.append(self.maybe(0.2, "-T"))
         text = words(*map(quote, lines)).replace("$PAD", "'$PAD'")
         feed = self.pick("| spool produce {}", ">in; spool produce {} in").format(topic)
+        # A file that fails its check creates no topic, and later steps count on this one's configs.
+        if new and "malformed" in lines and "--on-bad skip" not in flags:
+            feed = f"| spool produce {topic}"
         yield Step(words("printf '%s\\n'", text, feed, *flags, report), "by_partition" if report else "exact",
                    writes=True)
 

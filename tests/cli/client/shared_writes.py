@@ -196,11 +196,11 @@ def test_transactional_ids_name_the_topic_or_group(root):
         assert re.search(pattern, next(r.body for r in requests if r.key == INIT_PRODUCER_ID)), words
 
 
-def test_only_keys_for_a_compacted_topic_cause_a_fetch(root):
+def test_keys_cause_a_fetch_unless_a_partitioner_is_named(root):
     proxy, keys = behind_proxy(root + "/log"), set()
     proxy.fault = lambda request: keys.add(request.key) or request.forward()
     pathlib.Path(root, "input").write_text("".join(f"k{n}:v\n" for n in range(20)))
-    for n, (policy, more, fetches) in enumerate((("delete", "", False), ("compact", "", True),
+    for n, (policy, more, fetches) in enumerate((("delete", "", True), ("compact", "", True),
                                                  ("compact", "--partitioner murmur2", False))):
         run(root, proxy.address, f"produce t{n} input -K: --partitions 2 --config-topic cleanup.policy={policy}")
         keys.clear()
