@@ -220,13 +220,15 @@ def test_a_command_keeps_a_tombstone(root):
     run = Shell(root)
     for topic in "in", "other":
         run(f"produce {topic} -K: -Z", text="k:one\nk:\n")
-    for n, (options, sizes, warnings) in enumerate([
-            ("in --exec cat", "3 -1", 0), ("in -K: --exec cat", "3 -1", 0), ("in --exec 'grep . || true'", "3 -1", 0),
-            ("in --exec 'echo new'", "3 3", 0), ("in other --exec cat", "3 -1 3 -1", 0),
-            ("in other --exec 'grep . || true'", "3 3", 1), ("in -J --exec 'grep one || true'", "3", 0)]):
+    for n, (options, sizes) in enumerate([
+            ("in --exec cat", "3 -1"), ("in -K: --exec cat", "3 -1"), ("in --exec 'grep . || true'", "3 -1"),
+            ("in --exec 'echo new'", "3 3"), ("in other --exec cat", "3 -1 3 -1"),
+            ("in -J --exec 'grep one || true'", "3")]):
         run(f"consume {options} -g g{n} --to out{n}")
-        equal((options, run.said.count("warning")), (options, warnings))
+        equal((options, run.said.count("warning")), (options, 0))
         equal((options, sorted(run(f"consume out{n} -F '%V\\n'"))), (options, sorted(sizes.split())))
+    run("consume in other --exec 'grep . || true' -g silent --to out", 5)
+    assert "printed nothing for a tombstone" in run.said, run.said
 
 
 def test_a_result_for_an_unlisted_topic(root):
