@@ -14,6 +14,7 @@
 #include "engine/programs/external_offsets.h"
 #include "engine/programs/failure_hints.h"
 #include "engine/programs/job_log.h"
+#include "engine/programs/jobs/job_notices.h"
 #include "engine/programs/kept/finished_job_cache.h"
 #include "engine/programs/partition_jobs.h"
 #include "engine/programs/poison_pill_detector.h"
@@ -33,8 +34,6 @@ constexpr std::int64_t kParallelPartitions = 16;
 /// forbids it. As many jobs that fail in a row open the CircuitBreaker.
 constexpr std::size_t kOpenJobsPerCommand = 2;
 constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
-/// A job is reported once it has kept finished ones from being committed for so long.
-constexpr std::int64_t kSlowFrontMs = 10'000;
 constexpr std::size_t kNarrowPipeBytes = std::size_t{64} << 10;
 constexpr std::int64_t kNsPerMs = 1'000'000;
 
@@ -121,10 +120,7 @@ class ExecRunner final : public Runner {
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, PartitionJobs& partition);
   Result<void> complete_taken();
-  void report_slow_front(PartitionJobs& partition);
   bool will_repeat(const Job& job) const;
-  void warn_of_repeated_jobs(std::int64_t finished) const;
-  void warn_of_vanished_failure(const Job& job);
   Result<void> resolve_unknown_outcome(int id, PartitionJobs& partition);
   /// Returns whether each partition runs one job at a time, so that keys need no tracking.
   bool in_order() const { return !options_.jobs || options_.commits_each || external_offsets_; }
@@ -577,14 +573,6 @@ Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
   return {};
 }
 
-void ExecRunner::warn_of_vanished_failure(const Job& job) {
-  context_.reporter().warning(
-      fmt::format("--pipe: the batch that ends at {} failed as a whole, but its parts succeeded "
-                  "and are committed",
-                  context_.place(job.at, job.next() - 1)),
-      {"if the command needs a header or earlier lines, their results are wrong"});
-}
-
 /// Moves the results or the dead letter of the first job's range into the transaction, or prints
 /// its output, and goes on to the next range or job.
 Result<void> ExecRunner::complete_front(int id, PartitionJobs& partition) {
@@ -596,7 +584,7 @@ Result<void> ExecRunner::complete_front(int id, PartitionJobs& partition) {
         {id, job.at, job.original(), *std::exchange(job.failure, std::nullopt)}));
   } else {
     TRY(results_.end_failure_streak());
-    if (job.failure_unexplained && job.is_last()) warn_of_vanished_failure(job);
+    if (job.failure_unexplained && job.is_last()) warn_of_vanished_failure(context_, job);
     if (!options_.to) TRY(print_captured_output(*job.command, context_.rules.raw));
     if (options_.to)
       if (const auto added = add_output(id, job, Pass::kAdd); !added) {
@@ -658,34 +646,9 @@ Result<void> ExecRunner::resolve_unknown_outcome(int id, PartitionJobs& partitio
   return {};
 }
 
-void ExecRunner::report_slow_front(PartitionJobs& partition) {
-  if (partition.jobs.empty() || partition.reported_slow_front ||
-      steady_ms() - partition.front_ms < kSlowFrontMs)
-    return;
-  const Job& front = partition.jobs.front();
-  if (partition.last_started <= front.serial || front.stage == Stage::kDone) return;
-  const auto done = std::ranges::count(partition.jobs, Stage::kDone, &Job::stage);
-  partition.reported_slow_front = done > 0;
-  if (done > 0)
-    context_.reporter().event(
-        fmt::format("{} has not finished for {} s, and holds up the commit of {} later job{}",
-                    context_.place(front.at, front.first()),
-                    (steady_ms() - partition.front_ms) / 1000, done, done == 1 ? "" : "s"));
-}
-
 bool ExecRunner::will_repeat(const Job& job) const {
   const bool has_run = job.command && (job.stage == Stage::kDone || job.stage == Stage::kUnparsed);
   return has_run && (job_cache_ == nullptr || !job_cache_->has(job));
-}
-
-/// Without a saved position, the next run repeats everything anyway.
-void ExecRunner::warn_of_repeated_jobs(std::int64_t finished) const {
-  const bool resumes = options_.commits() || (options_.to && !context_.rules.rerun_repeats);
-  if (in_order() || !resumes) return;
-  if (finished > 0)
-    context_.reporter().warning(
-        fmt::format("-j: {} finished job{} will run again, because an earlier job is not committed",
-                    finished, finished == 1 ? "" : "s"));
 }
 
 /// Polls the commands, completes the jobs that are next in order, and commits if that is due. It
@@ -721,14 +684,15 @@ Result<void> ExecRunner::collect() {
       context_.input.give_back(partition.jobs.front().remaining());
       partition.drop_front();
     }
-    if (lost && partition.jobs.empty()) warn_of_repeated_jobs(std::exchange(dropped_jobs_, 0));
+    if (lost && partition.jobs.empty() && !in_order())
+      warn_of_repeated_jobs(context_, std::exchange(dropped_jobs_, 0));
     if (!lost && !partition.jobs.empty() && results_.accepts())
       keep_first_error(resolve_unknown_outcome(id, partition));
     while (!lost && !partition.jobs.empty() && may_complete(partition.jobs.front()))
       keep_first_error(complete_front(id, partition));
     if (!partition.jobs.empty() && partition.jobs.front().stage == Stage::kFailed)
       partition.stop_serial = 0;
-    report_slow_front(partition);
+    report_slow_front(context_, partition);
   }
   keep_first_error(log_.flush());
   std::erase_if(partitions_, [](const auto& partition) { return partition.second.jobs.empty(); });
@@ -809,7 +773,7 @@ Result<void> ExecRunner::finish(bool clean) {
   for (const auto& [id, partition] : partitions_)
     dropped_jobs_ +=
         std::ranges::count_if(partition.jobs, std::bind_front(&ExecRunner::will_repeat, this));
-  warn_of_repeated_jobs(dropped_jobs_);
+  if (!in_order()) warn_of_repeated_jobs(context_, dropped_jobs_);
   if (clean && result && pending_signal() == 0)
     for (const auto& [id, partition] : partitions_)
       for (const Job& job : partition.jobs)

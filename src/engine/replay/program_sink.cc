@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/consume/compacted_topics.h"
-#include "engine/programs/framed_targets.h"
+#include "engine/programs/guards/framed_targets.h"
 
 namespace spool {
 

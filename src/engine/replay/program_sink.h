@@ -2,7 +2,7 @@
 /// Gives the records of a replay to its program (--exec, --pipe or --jq). ReplayLoop calls it, and
 /// it calls the ProgramDriver, which runs the program and stores the results in the targets.
 
-#include "engine/programs/delimiter_guard.h"
+#include "engine/programs/guards/delimiter_guard.h"
 #include "engine/programs/program_text.h"
 #include "engine/replay/replay_dead_letters.h"
 #include "format/schema/copied_ids.h"

@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "engine/programs/failure_hints.h"
+#include "engine/programs/guards/table_rules.h"
 #include "engine/programs/program_state.h"
-#include "engine/programs/table_rules.h"
 
 namespace spool {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/programs/table_rules.h"
+#include "engine/programs/guards/table_rules.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "engine/programs/delimiter_guard.h"
+#include "engine/programs/guards/delimiter_guard.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "engine/programs/framed_targets.h"
+#include "engine/programs/guards/framed_targets.h"
 
 #include <algorithm>
 #include <list>
