@@ -75,9 +75,10 @@ expect_ok
 run env SPOOL_NATIVE_CLIENT=of spool consume -b "$b" r
 expect_status 2
 
-# A command gets the caller's file limit and descriptors, and none of librdkafka's.
+# A command gets the caller's file limit and descriptors, and none of librdkafka's. Its shell has
+# one more, to report failures.
 # shellcheck disable=SC2016  # the command expands it
-report='ulimit -n; ls /proc/$$/fd; :'
+report='ulimit -n; ls -I "${spool_report_fd-}" /proc/$$/fd; :'
 bash -c 'ulimit -Sn 512; sh -c "$1"' bash "$report" >want 7</dev/null
 bash -c 'ulimit -Sn 512; spool consume -b "$2" r -g jobs -c 1 --exec "$1"' bash "$report" "$b" >got 7</dev/null
 cmp want got || fail "the command saw: $(cat got)"

@@ -59,10 +59,14 @@ def test_each_way_of_mixing(root):
                 equal((out, stored(run, out)), (out, numbers))
 
 
-def test_an_external_program_gets_one_partition_after_the_other(root):
+def test_an_external_program_gets_timestamp_order_only_with_new_keys(root):
     run = Shell(root)
     load(run, "t", range(50))
-    run("consume t -g g --pipe cat --key-from .k --to out")
+    for topic in "keyed", "out":
+        run(f"topics create {topic} -p 1 -c retention.ms=-1")
+    run("consume t -g keys --pipe cat --key-from .k --to keyed")
+    equal(stored(run, "keyed"), list(range(50)))
+    run("consume t -g g --pipe cat --to out")
     equal(stored(run, "out"), stored(run, "t"))
     assert stored(run, "t") != list(range(50))
 
