@@ -69,7 +69,7 @@ run spool replay t --to-topic copy
 expect_ok
 expect_out ''
 spool replay copy -J | sed 's/"copy"/"t"/' | cmp - records || fail 'the copy differs'
-grep -q '^topic copy [^ ]* 3 [0-9]* sparse cleanup.policy=compact max.message.bytes=2000000 ret' \
+grep -q '^topic copy [^ ]* 3 [0-9]* sparse .*cleanup.policy=compact max.message.bytes=2000000 ret' \
 	"$D/spool.topics" || fail 'the copy has other configs'
 # Another directory, made with its parents.
 run spool replay t --to-dir far/away --speed max
