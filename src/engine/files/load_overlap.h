@@ -14,7 +14,7 @@ namespace spool {
 /// are the new job's. The two share input if a file that the new job's arguments match begins with
 /// all the text that the other job has stored from a file, and that text has a record. The
 /// arguments must match the path of that file too, unless the new job's file is named as its
-/// rotation.
+/// rotation. A rotation beside a matched log counts as a matched file.
 ///
 /// Returns kOtherInput if there is no such file, or the other job does not load files. Otherwise
 /// returns kSameOptions if the two jobs split, select and shape records with the same options, and

@@ -82,10 +82,15 @@ def test_rotations_headers_and_programs(root):
         run("produce t 'app*' --resume second", 4)
         (run.folder / "app-old.gz").rename(run.folder / "app.log.1.gz")
         run("produce t app.log.1.gz --resume second", 4)
-        for job in "app.log --resume second", "app.log.1.gz --jq .+10 --resume third":
-            run(f"produce t {job}")
-            equal(run.said, "")
-        equal(run("consume t"), ["1", "2", "11"])
+        # The rotation is proof even if the arguments name only its log.
+        run("produce t app.log --resume second", 4)
+        (run.folder / "first").unlink()
+        run("produce t app.log --resume first", 4)
+        run("produce t app.log.1.gz --jq .+10 --resume third")
+        equal(run.said, "")
+        (run.folder / "app.log.1.gz").write_bytes(gzip.compress(b"other\n"))
+        run("produce t app.log --resume second")
+        equal((run.said, run("consume t")), ("", ["1", "11", "2"]))
         # A header is no record, although another file of the job has some.
         run.append("a.csv", "id\n")
         run.append("b.csv", "id\n1\n")

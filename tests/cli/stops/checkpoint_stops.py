@@ -70,7 +70,7 @@ def damaged_file():
         assert stored() == numbers(1, 5)
         run("truncate -s 30 job")
         stops(line, status=4).hint("another file stores everything again")
-        run(line + "2")
+        run(f"{line}2 {RESEND}")
         assert stored() == numbers(1, 5) * 2
 
 
