@@ -45,18 +45,40 @@ std::vector<FailedStage> failed_stages_in(std::string_view report) {
   return out;
 }
 
+/// Returns whether a command in the report is spool's own. The prelude's searches end with
+/// `return`.
+bool is_prelude_command(std::string_view command) {
+  return command == kShiftCommand || command.starts_with("return ");
+}
+
+/// Returns whether the text has a $? that no backslash escapes.
+bool reads_shell_status(std::string_view text) {
+  for (std::size_t at = 0; (at = text.find('$', at)) != std::string_view::npos; ++at) {
+    const bool is_status = text.substr(at).starts_with("$?") || text.substr(at).starts_with("${?}");
+    if (is_status && !text.substr(0, at).ends_with('\\')) return true;
+  }
+  return false;
+}
+
+/// After an error in an expansion such as $((08)), bash runs no trap and goes on with the next
+/// line, unless braces join the lines. Braces would defer the effect of shopt on the syntax, and a
+/// here-document without an end would swallow the closing one.
+bool needs_braces(std::string_view text) {
+  const auto has = [&](std::string_view part) { return text.find(part) != std::string_view::npos; };
+  return has("\n") && !has("shopt") && !has("<<");
+}
+
 }  // namespace
 
 ShellCommand::ShellCommand(std::string text, bool is_filter, int report_fd)
     : text_(std::move(text)) {
   if (!is_filter && text_.find_first_of("|&;(`\n") == std::string::npos) return;
-  const bool reads_status =
-      text_.find("$?") != std::string::npos || text_.find("${?}") != std::string::npos;
   const auto excused = excused_last_stages(text_);
   prelude_ = fmt::format(
       "spool_report_fd={} spool_is_filter={:d} spool_reads_status={:d} spool_searches='{}' "
       "spool_wrapped='{}' spool_excused={}\n{}",
-      report_fd, is_filter, reads_status, kSearchPrograms, fmt::join(search_words(text_), " "),
+      report_fd, is_filter, reads_shell_status(text_), kSearchPrograms,
+      fmt::join(search_words(text_), " "),
       excused.empty() ? "" : shell_word(fmt::format("|{}|", fmt::join(excused, "|"))),
       shell_prelude());
 }
@@ -64,8 +86,9 @@ ShellCommand::ShellCommand(std::string text, bool is_filter, int report_fd)
 /// The prelude is an argument, so that the line numbers in bash's errors are those of the command.
 std::vector<std::string> ShellCommand::words(std::string_view setup) const {
   if (!reports()) return {"bash", "--norc", "-c", fmt::format("{}{}", setup, text_)};
-  return {"bash", "--norc", "-c", fmt::format("{}eval \"$1\"; {}; {}", setup, kShiftCommand, text_),
-          "bash", prelude_};
+  std::string body = fmt::format("{}; {}", kShiftCommand, text_);
+  if (needs_braces(text_)) body = "{ " + body + "\n\n}";
+  return {"bash", "--norc", "-c", fmt::format("{}eval \"$1\"; {}", setup, body), "bash", prelude_};
 }
 
 void ShellCommand::decide_status(std::string_view report, int shell_status,
@@ -89,8 +112,11 @@ void ShellCommand::decide_status(std::string_view report, int shell_status,
       failures, [&](const auto& f) { return f.status == end.status && f.of > 1; });
   if (stage != failures.end()) end.stage = fmt::format("stage {} of {}", stage->number, stage->of);
   // The command may have secrets. A hint is shown, but never stored in spool-status.
-  if (chosen->last_command != kShiftCommand)
-    end.hints.push_back(fmt::format("the last command to start was: {}", chosen->last_command));
+  const auto quoted = std::ranges::find_if(failures, [&](const auto& f) {
+    return f.status == end.status && !is_prelude_command(f.last_command);
+  });
+  if (quoted != failures.end())
+    end.hints.push_back(fmt::format("the last command to start was: {}", quoted->last_command));
   if (std::ranges::any_of(failures, [](const auto& f) { return f.number < f.of; }))
     end.hints.emplace_back(kAllowStageHint);
 }

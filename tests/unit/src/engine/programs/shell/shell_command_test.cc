@@ -37,6 +37,12 @@ TEST(ShellCommand, OffersToAllowOnlyAStageThatAnotherFollows) {
             Hints{"the last command to start was: c: d"});
 }
 
+TEST(ShellCommand, DoesNotQuoteThePrelude) {
+  EXPECT_EQ(shell_run_ending("2:return \"$status\"\n", 2).hints, Hints());
+  EXPECT_EQ(shell_run_ending("2:return \"$status\"\n2 0:cat\n", 2).hints.front(),
+            "the last command to start was: cat");
+}
+
 TEST(CommandText, FindsTheWordsOfSearches) {
   using Words = std::vector<std::string_view>;
   EXPECT_EQ(search_words("timeout 5 /opt/bin/grep x|grep y|grep z"),
