@@ -31,7 +31,8 @@ load --on-bad skip -z none
 expect_eq '1 3 5 6 ' "$(spool consume -d log t -D ' ')"
 
 cd "$T/seen"
-load --summary
+run spool produce -d log t 'in*' --resume state --summary
+expect_status 1
 expect_err_has "in' is gone" '"files_skipped":1'
 [ ! -e state.seen ] || fail 'an empty list stays'
 

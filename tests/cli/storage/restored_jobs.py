@@ -127,7 +127,8 @@ def test_later_backups_keep_the_checkpoint(root):
 def test_older_and_then_newer_backup(root):
     fresh(root)
     sh(LOAD, BACK_UP, "seq 101 200 >>in", LOAD, "spool topics backup newer", DELETE, RESTORE)
-    sh("seq 150 >in", LOAD, "seq 151 210 >>in", DELETE, "spool topics restore newer", LOAD)
+    says(f"seq 150 >in; {LOAD}", "was truncated or replaced", 1)
+    sh("seq 151 210 >>in", DELETE, "spool topics restore newer", LOAD)
     exact(210)
     sh(DELETE, "spool topics restore newer", "spool topics trim t -o end -y", LOAD)
     equal(stored(), list(range(201, 211)))
@@ -138,7 +139,7 @@ def test_lost_input(root):
     load = "spool produce t 'in*' --resume state --encoding latin1"
     sh("echo 0 >in_early", load, BACK_UP, "echo 0 >in_late", "printf '\\351\\n' >in_kept", "echo 101 >>in", load)
     sh("rm in_early in_late", DELETE, RESTORE)
-    equal(says(load, "in_late' is gone; what was loaded from it since the backup").count("warning"), 1)
+    equal(says(load, "in_late' is gone; what was loaded from it since the backup", 1).count("warning"), 1)
     equal(sh(load), "")
     fresh(root)
     load = "spool produce t 'in*' --resume state --settle 0 --after move=done"
