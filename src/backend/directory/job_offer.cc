@@ -281,23 +281,6 @@ bool is_copied_directory(const LogEnv& env, const ResumeFile& file, std::uint64_
 
 }  // namespace
 
-bool shares_target(const JobFile& saved, const ResumeOptions& options, const std::string& target) {
-  return target.empty() || options.accepts_new_topics || saved.targets.contains(target);
-}
-
-Result<bool> has_current_target(
-    const JobFile& saved, const ResumeOptions& options, const std::string& target,
-    const std::function<Result<std::optional<Uuid>>(const std::string&)>& topic_id) {
-  for (const auto& [name, id] : saved.targets) {
-    if (!shares_target(JobFile{"", {{name, id}}}, options, target)) continue;
-    const auto found = topic_id(name);
-    if (!found && found.error().code != Errc::kNotFound && found.error().code != Errc::kDenied)
-      return fail(found.error());
-    if (found && *found == id) return true;
-  }
-  return false;
-}
-
 Result<std::vector<JobFileName>> find_job_offers(Store& store, const ResumeFile& file,
                                                  const std::string& target) {
   const LogEnv& env = store.env();

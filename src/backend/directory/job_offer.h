@@ -30,15 +30,6 @@ namespace spool {
 [[nodiscard]] Result<void> refuse_copy_unless_restored(const LogEnv& env, ResumeFile& file);
 /// Step 4.
 [[nodiscard]] Result<void> remove_offers(const LogEnv& env, const std::vector<JobFileName>& offers);
-/// Whether a job with these options and `target` may be the one that has saved `saved`, whatever
-/// their paths.
-[[nodiscard]] bool shares_target(const JobFile& saved, const ResumeOptions& options,
-                                 const std::string& target);
-/// As shares_target(), but the topic must still have the saved ID, which `topic_id` looks up. A
-/// topic that was deleted and created again has another one.
-[[nodiscard]] Result<bool> has_current_target(
-    const JobFile& saved, const ResumeOptions& options, const std::string& target,
-    const std::function<Result<std::optional<Uuid>>(const std::string&)>& topic_id);
 /// For a running job. Errc::kProducerLost if a restore has left an offer since its start.
 [[nodiscard]] Result<void> check_no_offer(const LogEnv& env, const ResumeFile& file,
                                           const std::string& target);

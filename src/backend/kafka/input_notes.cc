@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
-#include "backend/directory/job_offer.h"
 #include "backend/resume/choice_actions.h"
 #include "backend/resume/job_mirror.h"
 #include "backend/resume/saved_path.h"

@@ -17,6 +17,23 @@ std::string absolute_resume_path(const ResumeOptions& options) {
   return problem ? options.path : path.lexically_normal().string();
 }
 
+bool shares_target(const JobFile& saved, const ResumeOptions& options, const std::string& target) {
+  return target.empty() || options.accepts_new_topics || saved.targets.contains(target);
+}
+
+Result<bool> has_current_target(
+    const JobFile& saved, const ResumeOptions& options, const std::string& target,
+    const std::function<Result<std::optional<Uuid>>(const std::string&)>& topic_id) {
+  for (const auto& [name, id] : saved.targets) {
+    if (!shares_target(JobFile{"", {{name, id}}}, options, target)) continue;
+    const auto found = topic_id(name);
+    if (!found && found.error().code != Errc::kNotFound && found.error().code != Errc::kDenied)
+      return fail(found.error());
+    if (found && *found == id) return true;
+  }
+  return false;
+}
+
 JobFile job_file_of(const ResumeOptions& options, const ResumeState& state) {
   JobFile file{absolute_resume_path(options)};
   for (const auto& [name, target] : (state.pending ? *state.pending : state.done).target.targets)

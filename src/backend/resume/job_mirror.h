@@ -22,6 +22,15 @@ namespace spool {
 [[nodiscard]] std::string absolute_resume_path(const ResumeOptions& options);
 /// Returns a mirror's header: the resume path and the target topics. JobFile::checkpoint is empty.
 [[nodiscard]] JobFile job_file_of(const ResumeOptions& options, const ResumeState& state);
+/// Whether a job with these options and `target` may be the one that has saved `saved`, whatever
+/// their paths.
+[[nodiscard]] bool shares_target(const JobFile& saved, const ResumeOptions& options,
+                                 const std::string& target);
+/// As shares_target(), but the topic must still have the saved ID, which `topic_id` looks up. A
+/// topic that was deleted and created again has another one.
+[[nodiscard]] Result<bool> has_current_target(
+    const JobFile& saved, const ResumeOptions& options, const std::string& target,
+    const std::function<Result<std::optional<Uuid>>(const std::string&)>& topic_id);
 
 /// One thread may mirror checkpoints while another mirrors results. The arguments of the
 /// constructor must outlive the object.

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/job_fault.h"
 #include "format/json_type.h"
-#include "runtime/job_fault.h"
 
 namespace spool {
 

@@ -9,10 +9,10 @@
 #include <string>
 
 #include "base/backoff.h"
+#include "base/job_fault.h"
 #include "base/reporter.h"
 #include "engine/consume/group_options.h"
 #include "engine/programs/process.h"
-#include "runtime/job_fault.h"
 
 namespace spool {
 

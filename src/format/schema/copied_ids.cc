@@ -11,9 +11,9 @@
 #include <simdjson.h>
 
 #include "backend/signals.h"
+#include "base/job_fault.h"
 #include "format/confluent_frame.h"
 #include "format/registry/client.h"
-#include "runtime/job_fault.h"
 
 namespace spool::schema {
 namespace {

@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "backend/partition_reader.h"
+#include "base/job_fault.h"
 #include "format/confluent_frame.h"
-#include "runtime/job_fault.h"
 
 namespace spool {
 namespace {
