@@ -12,7 +12,8 @@ POSITIONS = "--from --until --during --offset"
 OPTIONS = {
     "produce t rows --resume job": "--timeout --linger --settle --timestamp --batch-bytes --max-record-bytes",
     "produce t rows --exec cat --retries 1": PROGRAM,
-    "consume t": f"--timeout {POSITIONS}",
+    "consume t": f"--timeout --window {POSITIONS}",
+    "consume t --jq '$state'": "--within",
     "consume t -g g --exec cat --retries 1": f"--reset {PROGRAM}",
     "replay t": f"--timeout {POSITIONS}",
     "replay t --to-topic u --resume copy --exec cat --retries 1": PROGRAM,
