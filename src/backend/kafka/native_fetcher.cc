@@ -56,7 +56,8 @@ class NativeFetcher final : public KafkaFetcher {
 
   [[nodiscard]] bool has_news() const {
     return !must_wait() &&
-           (batches_ ? batches_->has_news() || short_log_warning_due() : log_is_short());
+           (batches_ ? batches_->has_news() || short_log_warning_due() || has_lost_backlog()
+                     : log_is_short());
   }
 
  private:
@@ -64,6 +65,14 @@ class NativeFetcher final : public KafkaFetcher {
     return access == Access::kSequential || access == Access::kInterleaved ||
            access == Access::kBacklog;
   }
+  /// Returns whether the broker's last response has no stable records beyond the fetched ones.
+  [[nodiscard]] bool is_at_reported_end() const {
+    const Offset stable = batches_->stream().stable;
+    return stable >= Offset(0) && fetched_ >= stable;
+  }
+  /// A response without records is news if it shows that the awaited ones are gone. Otherwise the
+  /// follower would never count as caught up.
+  [[nodiscard]] bool has_lost_backlog() const { return awaits_backlog_ && is_at_reported_end(); }
   MaybeBatch next_batch(Offset end) override;
   bool await_response(std::int64_t ms) override;
   [[nodiscard]] bool must_wait() const;
@@ -78,7 +87,8 @@ class NativeFetcher final : public KafkaFetcher {
   Access access_ = Access::kSequential;
   remote::ReadEpochs epochs_;  ///< outlasts each range
   std::optional<remote::RawBatches> batches_;
-  std::int64_t connection_id_ = 0;          ///< of the last batch
+  bool awaits_backlog_ = false;     ///< A follower's last read found that records are on their way.
+  std::int64_t connection_id_ = 0;  ///< of the last batch
   std::optional<BatchHeader> last_stored_;  ///< that a verbatim copy has got
 };
 
@@ -249,6 +259,7 @@ KafkaFetcher::MaybeBatch NativeFetcher::fetch() {
 }
 
 KafkaFetcher::MaybeBatch NativeFetcher::next_batch(Offset end) {
+  awaits_backlog_ = false;
   for (;;) {
     position_ = std::max(position_, fetched_);
     // A follower goes on fetching at the end of the log.
@@ -266,9 +277,10 @@ KafkaFetcher::MaybeBatch NativeFetcher::next_batch(Offset end) {
     position_ = std::max(position_, fetched_);
     if (batch && batches_) {
       // An unclean election may have removed records that were still to be read.
-      if (const Offset stable = batches_->stream().stable;
-          reads_.options.follow && end == kNoLimit && stable >= Offset(0) && fetched_ >= stable)
-        last_stable = std::min(last_stable, fetched_);
+      if (reads_.options.follow && end == kNoLimit) {
+        if (is_at_reported_end()) last_stable = std::min(last_stable, fetched_);
+        awaits_backlog_ = fetched_ < last_stable;
+      }
       return std::nullopt;
     }
     if (batch) continue;
