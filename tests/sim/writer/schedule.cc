@@ -298,7 +298,7 @@ bool Schedule::run_command(bool follow, bool faulty) {
     return true;
   }
   if (exit.status == status::kFailure && world_.disk_accidents() > accidents) return false;
-  if (exit.status == status::kFailure && !follow && world_.injected.contains(kTrimSource) &&
+  if (exit.status == status::kFailure && !endless && world_.injected.contains(kTrimSource) &&
       counters_->was_overtaken())
     return false;
   if (exit.status == status::kConflict && may_stop_) return false;
