@@ -17,6 +17,8 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kReportedMax = 100'000;
+/// The writer of an upload may keep it open for this long without writing.
+constexpr std::int64_t kUploadPauseMs = 60'000;
 
 /// Returns whether the file has been compressed, and perhaps given another number since.
 bool has_compressed_copy(const TrackedFile& f, const FileSnapshot& snapshot) {
@@ -113,7 +115,14 @@ Result<void> FileTracker::report_skipped_text(std::string what, Hints hints) con
 }
 
 Result<void> FileTracker::report_deleted_text(const TrackedFile& f, std::string what) const {
-  if (f.hold == TrackedFile::Hold::kUnsettled) return report_skipped_text(std::move(what));
+  // A sender may also withdraw an upload between the scan that finds it and its first reading. Only
+  // its age then shows whether it had settled, and within one run its writer may just have paused.
+  const std::int64_t age_ms = f.last_change.seen_ms - f.last_change.stamped_ms;
+  const std::int64_t pause_ms = rules_.first_scan ? 0 : kUploadPauseMs;
+  const bool was_recent = f.hold == TrackedFile::Hold::kNone && f.last_change.seen_ms != 0 &&
+                          options_.settle_ms && age_ms - pause_ms < *options_.settle_ms;
+  if (f.hold == TrackedFile::Hold::kUnsettled || was_recent)
+    return report_skipped_text(std::move(what));
   return report_lost_text(std::move(what), {unfinished_line_hint(f)});
 }
 

@@ -70,6 +70,7 @@ class FileLoad {
   std::vector<std::unique_ptr<Sender>> senders_;
   int calls_left_ = 0;  ///< of the senders, in this round
   int runs_ = 0;        ///< events of an earlier one are void
+  bool was_killed_ = false;
   std::set<const Sender*> told_of_loss_;
   std::set<const Sender*> told_of_repeat_;
 };
@@ -154,9 +155,11 @@ World::Exit FileLoad::run_command(bool follow, bool disturbed) {
   }
   const bool rejected = plan_.bad == BadJson::kRejected && disturbed;
   const auto says = [&](std::string_view text) { return exit.said.find(text) != exit.said.npos; };
-  // An upload is only ever withdrawn before it has settled, which is no loss.
-  const bool has_lost =
-      !plan_.drops() && exit.status == status::kFailure && says("some input was lost");
+  // An upload is only ever withdrawn before it has settled, which is no loss. But a killed run may
+  // have saved that it found the upload, and not that it was still open.
+  const bool has_lost = (!plan_.drops() || was_killed_) && exit.status == status::kFailure &&
+                        says("some input was lost");
+  was_killed_ = was_killed_ || exit.killed;
   const bool has_finished = exit.status == status::kOk || has_lost;
   if (!exit.killed && !has_finished && !rejected)
     throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};

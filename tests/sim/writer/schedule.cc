@@ -301,6 +301,9 @@ bool Schedule::run_command(bool follow, bool faulty) {
   if (exit.status == status::kFailure && !endless && world_.injected.contains(kTrimSource) &&
       counters_->was_overtaken())
     return false;
+  if (exit.status == status::kFailure && !endless && world_.injected.contains(kReplaceFile) &&
+      counters_->totals().files_lost > 0)
+    return false;
   if (exit.status == status::kConflict && may_stop_) return false;
   if (exit.status == status::kBadInput && plan_.refuses_results && past_refusals_.empty())
     return false;
