@@ -81,8 +81,8 @@ class Overhead(pipelines.Pipelines):
     def batch(self, name):
         """split starts the same shell as spool."""
         produce = f"spool produce t -q -d {self.target}"
-        for mode in "pipe", "exec":
-            split = f"SHELL={shutil.which('bash')} split -l 10000 --filter=cat {self.lines()}"
+        for mode, shell in ("pipe", "bash"), ("exec", "sh"):
+            split = f"SHELL={shutil.which(shell)} split -l 10000 --filter=cat {self.lines()}"
             reference = f"sh -c '{split} | {produce}'"
             ours = (f"{produce} {self.lines()} --resume {self.path('state')} "
                     f"--batch 10000 --{mode} cat")
