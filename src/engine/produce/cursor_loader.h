@@ -28,6 +28,11 @@ class CursorLoader final : public RecordLoader {
   Result<bool> is_new(const ParsedRecord& parsed) override;
   /// Returns false if the malformed `text` is a repeat, and so needs no dead letter.
   Result<bool> is_new_text(std::string_view text) override;
+  /// Leaves out the items that a page repeats.
+  std::optional<std::string_view> new_value(const ParsedRecord& parsed) override {
+    const auto& trimmed = command_.current().trimmed_page();
+    return trimmed ? *trimmed : parsed.value;
+  }
   /// Tells the current run, and the runner of --jq, that a record has passed the filters.
   void on_selected() override;
   /// With --paged, stops after the entries that the PageCutter has released.

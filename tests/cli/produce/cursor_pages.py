@@ -7,6 +7,7 @@ $SPOOL_SEED chooses how the source grows."""
 import json
 import os
 import random
+import sys
 
 import search_path  # noqa: F401
 from harness import equal, main
@@ -41,6 +42,51 @@ def test_each_item_is_stored_once(root):
                 publish(run, items)
             run(f"{PAGES} {FETCH}")
             equal((SEED, run.said, stored(run)), (SEED, "", items))
+
+
+WRAPPED = """import json, os, sys
+since, size = int(os.environ["SPOOL_CURSOR"] or 0), int(sys.argv[2])
+rows = [row for row in json.load(open("rows")) if row["c"] > since or (row["c"] == since and sys.argv[1] == ">=")]
+print(json.dumps({"tags": ["a", "b"], "data": {"items": rows[:size]}, "call": os.getpid()}))
+"""
+
+
+def load_wrapped(run, compares, size, path=".data.items[-1].c", status=0):
+    (run.folder / "api.py").write_text(WRAPPED)
+    run(f"produce t --resume state --cursor-from '{path}' --paged --jq '.data.items[].kind' "
+        f"-- {sys.executable} -IS api.py '{compares}' {size}", status)
+
+
+def test_each_item_of_wrapped_pages_is_stored_once(root):
+    """Invariant: the topic equals the source, although pages overlap and most results are equal."""
+    rng = random.Random(SEED)
+    for number, (compares, path) in enumerate(((">=", ".data.items[-1].c"), (">=", "[.data.items[].c] | max"),
+                                               (">", ".data.items | last | .c"))):
+        os.mkdir(f"{root}/{number}")
+        run, rows = Shell(f"{root}/{number}"), []
+        for _ in range(6):
+            for n in range(len(rows), len(rows) + rng.randrange(7)):
+                rows.append({"c": 1 + (n // 3 if compares == ">=" else n), "id": n, "kind": rng.randrange(2)})
+            (run.folder / "rows").write_text(json.dumps(rows))
+            load_wrapped(run, compares, 5, path)
+            equal((SEED, path, run.said, stored(run)), (SEED, path, "", [row["kind"] for row in rows]))
+
+
+def test_a_full_wrapped_page_of_one_value_stops(root):
+    run = Shell(root)
+    run.append("rows", json.dumps([{"c": min(n, 10), "kind": n} for n in range(1, 30)]))
+    load_wrapped(run, ">=", 10, status=5)
+    assert "all 10 records of a full page" in run.said, run.said
+    load_wrapped(run, ">=", 50)
+    equal(stored(run), list(range(1, 30)))
+
+
+def test_a_record_that_is_stored_whole_keeps_its_items(root):
+    run = Shell(root)
+    rows = [{"id": 1, "edits": [1, 2]}, {"id": 2, "edits": [2, 3]}]
+    for row in rows:
+        run(f"produce t --resume state --cursor-from '.edits[-1]' --jq . -- echo '{json.dumps(row)}'")
+    equal(stored(run), rows)
 
 
 def test_a_changing_page_does_not_fill_the_resume_file(root):

@@ -25,6 +25,8 @@ constexpr const char* kOrderHint =
 constexpr const char* kUnreadableHint =
     "correct those records, raise --max-record-bytes if they are too large, or pass them with "
     "--set-cursor VALUE";
+constexpr const char* kStrictCursorHint =
+    "make the command print only later values, with > instead of >=";
 constexpr const char* kUniqueHint =
     "use a unique cursor, such as a field that joins a time and an id";
 
@@ -147,8 +149,10 @@ InputProgress::Notes SavedCursor::notes() const {
   return out;
 }
 
-CursorRun::CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells)
+CursorRun::CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells,
+                     const JsonQuery* program)
     : query_(query),
+      program_(program),
       has_cells_(has_cells),
       saved_(std::move(saved)),
       current_(saved_),
@@ -222,17 +226,20 @@ Result<bool> CursorRun::admit_unparsed(std::string_view text) {
   return admit_text(text, /*has_value=*/false, has_moved());
 }
 
+Unexpected CursorRun::too_many_ties(Hints hints) const {
+  return refusal(
+      fmt::format("more than 100,000 records were stored at {}, so spool cannot tell which are new",
+                  in_quotes(saved_.value)),
+      std::move(hints));
+}
+
+void CursorRun::add_tie(std::uint64_t hash) {
+  if (current_.ties && current_.ties->size() >= kTiesMax) current_.ties.reset();
+  if (current_.ties) current_.ties->push_back(hash);
+}
+
 Result<bool> CursorRun::admit_text(std::string_view text, bool has_value, bool follows_move) {
-  const auto too_many = [&](Hints hints) {
-    return refusal(
-        fmt::format(
-            "more than 100,000 records were stored at {}, so spool cannot tell which are new",
-            in_quotes(saved_.value)),
-        std::move(hints));
-  };
-  if (!saved_.ties && !has_moved())
-    return too_many(
-        {"make the command print only later values, with > instead of >=", kUniqueHint});
+  if (!saved_.ties && !has_moved()) return too_many_ties({kStrictCursorHint, kUniqueHint});
   const std::uint64_t hash = XXH3_64bits(text.data(), text.size());
   last_input_ = {hash, has_value, follows_move, moves_};
   if (!unrepeated_ties_.empty() && unrepeated_ties_.extract(hash)) {
@@ -245,14 +252,57 @@ Result<bool> CursorRun::admit_text(std::string_view text, bool has_value, bool f
     return false;
   }
   if (!saved_.results && !follows_move)
-    return too_many({"make the pages smaller, and choose where to go on with --set-cursor VALUE"});
+    return too_many_ties(
+        {"make the pages smaller, and choose where to go on with --set-cursor VALUE"});
   ++new_records_;
-  if (current_.ties && current_.ties->size() >= kTiesMax) current_.ties.reset();
-  if (current_.ties) current_.ties->push_back(hash);
+  add_tie(hash);
+  return true;
+}
+
+/// Moves the cursor to `next_value_`, which comes from so many `records`.
+Result<void> CursorRun::take_value(bool is_number, bool has_saved_value, std::int64_t records) {
+  if (records_with_value_++ == 0) repeats_value_ = has_saved_value;
+  if (next_value_ != current_.value) TRY(advance(is_number));
+  records_with_value_ += records - 1;
+  if (has_several_values()) current_.longest = std::max(current_.longest, records_with_value_);
+  return {};
+}
+
+/// Leaves out the items that are saved ties, and makes ties of the new ones at the page's value.
+Result<bool> CursorRun::admit_page(std::string_view json, const WrappedPage& page, bool is_number) {
+  std::vector<std::string_view> new_items;
+  std::vector<std::uint64_t> new_ties;
+  bool has_saved_value = false;
+  // A value of --set-cursor belongs to no stored item.
+  std::string_view previous = current_.first.empty() ? "" : std::string_view(current_.value);
+  for (const auto& [text, value] : page.items) {
+    has_saved_value = has_saved_value || (!value.empty() && value == saved_.value);
+    has_mixed_page_ = has_mixed_page_ || (!value.empty() && value != next_value_);
+    const bool is_tie = !value.empty() && std::exchange(previous, value) == value;
+    const std::uint64_t hash = XXH3_64bits(text.data(), text.size());
+    if (unrepeated_ties_.extract(hash)) continue;
+    shares_value_ = shares_value_ || is_tie;
+    new_items.push_back(text);
+    if (value == next_value_) new_ties.push_back(hash);
+  }
+  if (has_saved_value && !saved_.ties) return too_many_ties({kStrictCursorHint, kUniqueHint});
+  const bool follows_move = has_moved();
+  TRY(take_value(is_number, has_saved_value, std::ssize(page.items)));
+  if (new_items.empty()) {
+    last_input_ = {};
+    ++known_records_;
+    return false;
+  }
+  TRY_ASSIGN(const bool is_new, admit_text(json, /*has_value=*/true, follows_move));
+  if (!is_new) return false;
+  for (const std::uint64_t hash : new_ties)
+    add_tie(hash);
+  if (new_items.size() < page.items.size()) trimmed_page_ = page.with_items(new_items);
   return true;
 }
 
 Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) {
+  trimmed_page_.reset();
   const auto is_number = query_.extract_optional({json}, next_value_);
   if (!is_number) bad = is_number.error();
   if (!is_number || next_value_.empty()) {
@@ -260,13 +310,13 @@ Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) 
     return admit_unparsed(json);
   }
   has_field_ = true;
+  if (program_ != nullptr)
+    if (const auto page = WrappedPage::find(json, next_value_, query_, *program_))
+      return admit_page(json, *page, **is_number);
   const bool stays = next_value_ == current_.value;
   const bool is_tie = stays && (!current_.ties || !current_.ties->empty());
-  if (records_with_value_++ == 0) repeats_value_ = stays;
   const bool follows_move = has_moved();
-  if (!stays) TRY(advance(**is_number));
-  if (moves_ > (repeats_value_ ? 0 : 1))
-    current_.longest = std::max(current_.longest, records_with_value_);
+  TRY(take_value(**is_number, stays, 1));
   TRY_ASSIGN(const bool is_new, admit_text(json, /*has_value=*/true, follows_move));
   shares_value_ = shares_value_ || (is_new && is_tie);
   return is_new;
@@ -293,7 +343,7 @@ Result<void> CursorRun::check(bool has_ended) const {
 }
 
 Result<void> CursorRun::check_page(bool accepts, const Reporter& reporter) {
-  const bool has_one_value = !is_cut_ && moves_ == (repeats_value_ ? 0 : 1);
+  const bool has_one_value = !is_cut_ && !has_several_values();
   const bool is_full =
       records_with_value_ >= kStalledPageMin && records_with_value_ == saved_.longest;
   if (!has_one_value || !is_full || (current_.accepts_tied_page && new_records_ == 0)) return {};

@@ -8,7 +8,8 @@
 ///
 /// The records since the cursor last changed are its ties. After records with the values 4, 5 and
 /// 5, the cursor is 5 and has two ties. The next run may print the ties again, as a query with >=
-/// does. Each saved tie then causes one equal record to be dropped.
+/// does. Each saved tie then causes one equal record to be dropped. The items of a WrappedPage
+/// count as records for all of this.
 
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,7 @@
 
 #include "backend/resume/resume_file.h"
 #include "engine/programs/cursor/refetched_results.h"
+#include "engine/programs/cursor/wrapped_page.h"
 #include "format/jq/json_query.h"
 #include "format/values.h"
 
@@ -53,8 +55,10 @@ struct SavedCursor {
 class CursorRun {
  public:
   /// Borrows `query`, the compiled PATH. `has_cells` says that the input is CSV, whose numbers come
-  /// as text and must still be compared as numbers.
-  CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells);
+  /// as text and must still be compared as numbers. It also borrows `program`, the --jq that gets
+  /// the new records, unless that is null.
+  CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells,
+            const JsonQuery* program = nullptr);
 
   /// Takes the next record, as `json`, and moves the cursor to its value at PATH if it has one.
   /// Returns true for a new record. Returns false for a repeat of a saved tie, which must be
@@ -71,6 +75,9 @@ class CursorRun {
   /// Works like admit() for malformed text, which cannot move the cursor but is a tie like any
   /// record.
   [[nodiscard]] Result<bool> admit_unparsed(std::string_view text);
+  /// Returns the text to store in place of the record that admit() has just called new, if that is
+  /// a page which repeats some items. It is valid until the next call of admit().
+  [[nodiscard]] const std::optional<std::string>& trimmed_page() const { return trimmed_page_; }
   /// Describes the last admitted record.
   [[nodiscard]] const RefetchedResults::Input& last_input() const { return last_input_; }
   /// Takes the results to save with the cursor, once --jq has processed all admitted records.
@@ -122,12 +129,21 @@ class CursorRun {
 
  private:
   [[nodiscard]] Result<bool> admit_text(std::string_view text, bool has_value, bool follows_move);
+  [[nodiscard]] Result<bool> admit_page(std::string_view json, const WrappedPage& page,
+                                        bool is_number);
+  [[nodiscard]] Result<void> take_value(bool is_number, bool has_saved_value, std::int64_t records);
+  void add_tie(std::uint64_t hash);
+  [[nodiscard]] Unexpected too_many_ties(Hints hints) const;
+  [[nodiscard]] bool has_several_values() const {
+    return has_mixed_page_ || moves_ > (repeats_value_ ? 0 : 1);
+  }
   [[nodiscard]] bool goes_back(bool is_number);
   void check_for_fall();
   [[nodiscard]] Result<void> advance(bool is_number);
   [[nodiscard]] Unexpected refusal(const std::string& what, Hints hints) const;
 
   const JsonQuery& query_;
+  const JsonQuery* const program_;
   const bool has_cells_;
   const SavedCursor saved_;
   SavedCursor current_;
@@ -141,6 +157,8 @@ class CursorRun {
   bool has_tokens_ = false;  ///< Some value has no order, so a fall means nothing.
   std::string next_value_;   ///< The value of the record that is being admitted.
   RefetchedResults::Input last_input_;
+  std::optional<std::string> trimmed_page_;
+  bool has_mixed_page_ = false;  ///< The items of a WrappedPage had several values.
   std::int64_t new_records_ = 0;
   std::int64_t known_records_ = 0;       ///< The repeated ties, which were dropped.
   std::int64_t records_with_value_ = 0;  ///< It includes the repeated ties.

@@ -47,7 +47,8 @@ Result<void> CursorCommand::start_run(const Sink& sink) {
   const ResumeFile& file = *sink.producer.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
   if (run_ && committed_ > 0) follows_cut_ = run_->is_cut();
-  run_.emplace(std::move(saved), *options_.query, options_.has_cells);
+  run_.emplace(std::move(saved), *options_.query, options_.has_cells,
+               options_.jq ? &*options_.jq : nullptr);
   committed_ = 0;
   text_.clear();
   if (process_ && started_at_ == file.input().notes) return {};
