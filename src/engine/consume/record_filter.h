@@ -30,9 +30,9 @@ class RecordFilter {
   /// `needs_objects`, as for `--csv '*'`, a value or result that is no JSON object is a bad record.
   [[nodiscard]] static Result<RecordFilter> make(const FilterOptions& options,
                                                  bool needs_objects = false);
-  /// Returns a copy for another thread. `options` must be those that make() was given. The records
-  /// that the copy tests also count for the original's report_mistakes().
-  [[nodiscard]] Result<RecordFilter> for_thread(const FilterOptions& options) const;
+  /// Returns a copy for another thread. The records that the copy tests also count for the
+  /// original's report_mistakes().
+  [[nodiscard]] RecordFilter for_thread() const;
 
   /// True if a record is selected, and false if it is filtered out. An error says why the record is
   /// bad, as when --where fails on its value, and names no partition or offset. A tombstone is
@@ -73,6 +73,8 @@ class RecordFilter {
   [[nodiscard]] bool filters() const { return filters_; }
   /// Returns whether the filter needs nothing but the value, since it has at most --grep.
   [[nodiscard]] bool needs_only_values() const { return !filters_besides_grep_; }
+  /// Returns whether where() has all of the tests.
+  [[nodiscard]] bool has_only_where() const { return has_only_where_; }
   /// Returns literals of which every selected value contains at least one, for BatchSearch. An
   /// empty set means that none are known, as with --invert-match.
   [[nodiscard]] const LiteralSet& required() const { return required_; }
@@ -109,6 +111,7 @@ class RecordFilter {
   bool grep_passes_tombstones_ = false;
   bool filters_ = false;
   bool filters_besides_grep_ = false;
+  bool has_only_where_ = false;
   TimestampMs not_before_;
   TimestampMs not_after_;
   std::unordered_set<std::string, KeyHash, std::equal_to<>> literal_keys_;

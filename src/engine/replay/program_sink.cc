@@ -37,7 +37,9 @@ Result<void> ProgramSink::start(Backend& target) {
           {record.key, options_.result_schemas.value_schema ? std::nullopt : record.value,
            record.headers});
     };
-  guard_ = DelimiterGuard(job.rules, options.csv.has_value());
+  guard_ = DelimiterGuard(job.rules, options.csv.has_value(), [this](int id) {
+    return std::next(sources_.begin(), id)->target->needs_key();
+  });
   guard_framed_targets(job.rules, target);
   job.rules.is_compacted = compacted_topics_of(*sources_.from().backend);
   TRY(program_.start(std::move(job)));

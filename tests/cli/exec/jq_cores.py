@@ -101,6 +101,13 @@ def test_a_filter_before_a_failure(root):
     compare(prepare(root, {3000: FAILS_LATE}), ("--where '.items | length > 1'", 5), jobs=["consume", "replay"])
 
 
+def test_a_filter_on_the_threads(root):
+    where = "--where '.items | length > 1'"
+    run = prepare(root, {2500: "not JSON", 2501: FAILS_LATE, 4000: "7", COUNT - 1: "not JSON"}, partitions=2)
+    compare(run, (where, 5), (f"{where} --dead-letter dlq --max-failures 2", 0), jobs=["consume"])
+    compare(run, (f"{where} --on-bad skip", 0), (where, 0), jobs=["consume"])
+
+
 def follow(run, job):
     argv = [SPOOL, *run.where, *shlex.split(f"{job} {SEVERAL} -f -q --linger 0")]
     Server.running.append(subprocess.Popen(argv, cwd=run.folder, env=os.environ | {"SPOOL_TEST_CORES": "8"}))

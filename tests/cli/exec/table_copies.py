@@ -144,6 +144,21 @@ def test_a_command_must_answer_a_tombstone_of_several_inputs(root):
         equal(sorted(records(run, name)), wanted)
 
 
+def test_a_tombstone_that_a_command_cannot_see_is_bad(root):
+    for run in Shell(root), Shell(root, served=True):
+        run(f"topics create in a b c d {COMPACT}")
+        put(run, "in", '1:{"id":1}', '2:{"id":2}', "1:NULL")
+        for line in ("consume in -g a --to a --pipe 'jq -c .' --key-from .id", "consume in -g b --to b -K: --pipe cat",
+                     "replay in --to-topic c -K: --batch 5 --exec cat", "consume in -g d --to d -K: --stream --exec cat"):
+            run(line, 5)
+            assert "in-0 offset 2" in run.said and "tombstone" in run.said, run.said
+        run("consume in -g a --to a -J --pipe 'jq -c .'")
+        run("consume in -g b --to b -K: --null-marker NULL --pipe cat")
+        run("consume in -g d --to d -K: --stream --exec cat --where '$value != null'")
+        equal([keys(run, topic) for topic in "abd"], [["2"], ["2"], ["1", "2"]])
+        run("consume in -g plain --to plain --pipe 'jq -c .' --key-from .id")
+
+
 def test_a_default_covers_only_its_own_field_of_a_row(root):
     run = Shell(root)
     put(run, "t", '1:{"a":"x"}')

@@ -7,19 +7,37 @@
 
 namespace spool {
 
-DelimiterGuard::DelimiterGuard(const RunnerOptions& rules, bool csv)
+DelimiterGuard::DelimiterGuard(const RunnerOptions& rules, bool csv,
+                               std::function<bool(int id)> fills_table)
     : delimiter_(rules.delimiter),
       tombstones_bypass_(rules.tombstones_bypass),
       value_hint_(rules.framing_advice) {
   const GroupOptions& options = rules.options;
-  if (!options.exec || !options.to || rules.json || csv) return;
+  if (!options.exec || !options.to || rules.json) return;
+  // A command for a single record gets it whole, whatever it contains, and a tombstone stays one.
+  const bool gets_several = options.pipe || options.batched || options.stream;
+  if (gets_several && rules.shows_null_as_empty &&
+      (rules.key_delimiter || options.shape.key_from)) {
+    fills_table_ = std::move(fills_table);
+    tombstone_hint_ =
+        options.shape.key_from
+            ? "in place of --key-from, use -J, and make the command print each record's \"key\" "
+              "and \"value\", also if that is null"
+            : "add --null-marker NULL, and make the command print each record whose value is NULL";
+  }
+  if (csv) return;
   key_delimiter_ = rules.key_delimiter;
-  // A command for a single record gets it whole, whatever it contains.
-  checks_values_ = !delimiter_.empty() && (options.pipe || options.batched || options.stream);
+  checks_values_ = !delimiter_.empty() && gets_several;
 }
 
 Result<void> DelimiterGuard::fit(InputRecord& record, std::optional<std::string_view> value) {
   if (tombstones_bypass_ && !record.stored.value) return {};
+  if (!record.stored.value && fills_table_ && fills_table_(record.id))
+    return fail(
+        Errc::kInvalid,
+        "the command would get a tombstone as an empty value, so its row would stay in the "
+        "compacted target",
+        {std::string(tombstone_hint_), "to leave tombstones out, add --where '$value != null'"});
   if (key_delimiter_ && record.decoded_key) TRY(check_key(record));
   return checks_values_ && value ? fit_value(record, *value) : Result<void>();
 }

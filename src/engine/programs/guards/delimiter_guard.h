@@ -1,8 +1,10 @@
 #pragma once
 /// Keeps a topic's record in one piece on its way through the user's command to a target. The
 /// command reads text with delimiters, so a delimiter within a key or value would cut the record,
-/// and the parts would be stored as results.
+/// and the parts would be stored as results. Such text also shows a tombstone as an empty value,
+/// which would leave the deleted row in a compacted target.
 
+#include <functional>
 #include <string>
 
 #include "engine/programs/runner.h"
@@ -14,11 +16,12 @@ class DelimiterGuard {
  public:
   DelimiterGuard() = default;
   /// `csv` says that the command reads CSV, whose quotes protect the delimiters.
-  DelimiterGuard(const RunnerOptions& rules, bool csv);
+  /// `fills_table` says whether the results of an input partition go to a compacted topic.
+  DelimiterGuard(const RunnerOptions& rules, bool csv, std::function<bool(int id)> fills_table);
 
   /// Checks a record that ProgramText has formatted, and whose value after decoding is `value`.
-  /// Returns Errc::kInvalid if it would be cut. Two kinds of values get another text instead, which
-  /// is valid until the next call:
+  /// Returns Errc::kInvalid if it would be cut, or is a tombstone that would be lost. Two kinds of
+  /// values get another text instead, which is valid until the next call:
   ///
   /// - A value that ends with the record delimiter gets no second one.
   /// - If that delimiter is a newline, valid JSON gets blanks in place of its line ends.
@@ -32,6 +35,8 @@ class DelimiterGuard {
   std::optional<std::string> key_delimiter_;  ///< It is unset if keys need no check.
   bool checks_values_ = false;
   bool tombstones_bypass_ = false;
+  std::function<bool(int id)> fills_table_;  ///< It is empty unless the command loses tombstones.
+  std::string_view tombstone_hint_;
   std::string_view value_hint_;
   std::string text_;
 };

@@ -35,7 +35,7 @@ TEST(RecordFilter, KeysMatchAsTextOrAsGlobs) {
     options.key_globs.push_back("user" + std::to_string(n));
   for (const char* added : {"b", "x*", "k?", "[cd]", "e\\*", "\\f"}) {
     options.key_globs.emplace_back(added);
-    const auto filter = RecordFilter::make(options)->for_thread(options).value();
+    const auto filter = RecordFilter::make(options)->for_thread();
     EXPECT_FALSE(filter.wants_key(RecordView()));  // a null key is not the empty key
     for (const std::string_view key :
          {""sv, "k"sv, "K"sv, "kk"sv, "k\0"sv, "a]"sv, "\xc3\xa9"sv, "\xff"sv, "user"sv, "user99"sv,
