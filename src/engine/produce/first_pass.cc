@@ -6,6 +6,7 @@
 
 #include "backend/signals.h"
 #include "engine/produce/keyless_input.h"
+#include "engine/produce/parallel_check.h"
 #include "engine/programs/dry_run/printing_producer.h"
 
 namespace spool {
@@ -108,9 +109,10 @@ Result<void> run_first_pass(Backend& backend, Producer& target, schema::Serdes& 
   EngineContext silent = engine;
   silent.reporter = messages.reporter();
   silent.counters = std::make_shared<RecordCounters>(silent.reporter);
+  const ProduceOptions checking = first_pass_options(options, silent.reporter);
+  if (passes_parallel_check(backend, target, checking, silent)) return {};
   const off_t stdin_position = ::lseek(STDIN_FILENO, 0, SEEK_CUR);
-  auto done = parse_files(backend, target, serdes, first_pass_options(options, silent.reporter),
-                          silent, messages);
+  auto done = parse_files(backend, target, serdes, checking, silent, messages);
   if (options.input_ends.contains("-")) (void)::lseek(STDIN_FILENO, stdin_position, SEEK_SET);
   if (done || pending_signal() != 0) return {};
   messages.release(inspect, engine.reporter);
