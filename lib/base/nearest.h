@@ -1,5 +1,5 @@
 #pragma once
-/// What somebody probably meant who wrote a name that there is not.
+/// Finds the name that a user probably meant, for the "did you mean" of an error message.
 
 #include <cstddef>
 #include <limits>
@@ -8,21 +8,24 @@
 
 namespace spool {
 
-/// How many typing errors lie between two names: a character that is missing, one too many, a wrong
-/// one, or two that are swapped. Takes time and memory by the product of the lengths.
+/// Returns the number of typing errors between two names. A missing, extra or wrong byte counts as
+/// one error, and so does a swap of two adjacent bytes. The time grows with the product of the
+/// lengths.
 [[nodiscard]] std::size_t edit_distance(std::string_view a, std::string_view b);
 
-/// Is offered the names that there are, and keeps the nearest one; of equals the first. A third of
-/// a name wrong is no typing error any more: that is nearest to nothing. So is a name without an
-/// error, which came to be since it was looked for.
+/// Chooses the existing name with the smallest edit distance to a name that was not found. Call
+/// offer() for each existing name; the first one wins a tie. A name is ignored if the distance
+/// exceeds a third of its length, or if it or the typed name has over 64 bytes. An exact match
+/// cancels the suggestion, because that name must have been created since the failed look-up.
 class Nearest {
  public:
+  /// Borrows `typed`.
   explicit Nearest(std::string_view typed) : typed_(typed) {}
 
   void offer(std::string_view name);
-  /// Empty where nothing was near.
+  /// Returns the suggested name, or an empty string if there is none.
   [[nodiscard]] const std::string& name() const { return name_; }
-  /// " (did you mean 'NAME'?)" for the end of a message, or nothing.
+  /// Returns " (did you mean 'NAME'?)" for the end of a message, or an empty string.
   [[nodiscard]] std::string question() const;
 
  private:

@@ -1,6 +1,6 @@
 #pragma once
-/// The spool server that has a log directory, for commands that work on the same directory: it
-/// listens on the UNIX socket `DIR/spool.sock`.
+/// Lets a command with -d reach the `spool serve` broker that runs on the same log directory. That
+/// broker holds the directory's lock, and listens on the UNIX socket `DIR/spool.sock`.
 
 #include <memory>
 #include <string>
@@ -12,11 +12,14 @@ namespace spool::client {
 
 inline constexpr const char* kLocalSocket = "spool.sock";
 
-/// Whether a spool server has the directory: false also where an Apache Kafka broker has it.
+/// Returns whether a spool broker holds the lock of the directory `root`. Returns false if an
+/// Apache Kafka broker holds it.
 [[nodiscard]] Result<bool> is_served(Fs& fs, const std::string& root);
 
-/// Connects to it; nullptr when none has the directory, and one that is just beginning is waited
-/// for. Errc::kUnreachable when it does not answer.
+/// Connects to the directory's broker, or returns nullptr if no spool broker holds the lock. A
+/// starting broker takes the lock before it listens, so this retries for the timeout of `options`,
+/// but at most for 30 seconds. Fails if the broker cannot be reached, or with Errc::kCancelled if
+/// `options.give_up` ends the wait.
 [[nodiscard]] Result<std::unique_ptr<Connection>> connect_local(Fs& fs, const std::string& root,
                                                                 Connection::Options options);
 

@@ -1,6 +1,7 @@
 #pragma once
-/// Where nodes, partitions and coordinators are, as a client is told: as of one moment. What it
-/// gives is borrowed from it.
+/// A snapshot of the cluster's metadata as one client should see it: the brokers, the partitions'
+/// leaders and the coordinators. Handlers use it for each response that names a broker, such as
+/// Metadata and FindCoordinator. A standalone broker appears as a cluster of one node.
 
 #include <functional>
 #include <optional>
@@ -13,6 +14,7 @@
 
 namespace spool::broker {
 
+/// The references, pointers and views that it returns are valid only while it lives.
 class Whereabouts {
  public:
   explicit Whereabouts(const Context& context);
@@ -25,31 +27,40 @@ class Whereabouts {
     std::int32_t port = -1;
     std::optional<std::string_view> rack;
   };
-  /// The live nodes that the client can reach, by id, with the addresses for its listener.
+  /// Returns the brokers by ID, with their addresses for the client's listener. It omits those that
+  /// lack that listener, and fenced ones unless they left only seconds ago. If none remains, it has
+  /// this broker, so that the client can ask again.
   [[nodiscard]] const std::vector<Node>& nodes() const { return nodes_; }
-  /// nullptr for one that is not alive.
+  /// Returns nullptr if the broker is not in nodes().
   [[nodiscard]] const Node* node(std::int32_t id) const;
+  /// Returns the controller, or another of nodes() if the controller is unknown or not among them.
+  /// Any broker forwards requests to the controller.
   [[nodiscard]] std::int32_t controller() const { return controller_; }
   [[nodiscard]] std::string_view cluster_id() const { return cluster_id_; }
 
-  /// Without a leader where this node led, and may have been replaced.
+  /// Returns the partition's leader and replicas. It names no leader if the leader lacks the
+  /// client's listener, or if it is this broker and another one may have taken over.
   [[nodiscard]] cluster::PartitionState partition(const Topic& topic, PartitionId number) const;
+  /// Returns the replicas that are not in nodes().
   [[nodiscard]] std::vector<std::int32_t> offline(const cluster::PartitionState& state) const;
-  /// Of what is kept in partition 0 of a topic; nullptr while nobody leads that.
+  /// Returns the coordinator of the groups or transactions that the internal `topic` stores, which
+  /// is the leader of its partition 0. Returns nullptr if there is no such leader in nodes().
   [[nodiscard]] const Node* coordinator(std::string_view topic) const;
 
  private:
   const Broker& broker_;
-  const ClusterNode::ImagePtr image_;  ///< empty: there is this node only
+  const ClusterNode::ImagePtr image_;  ///< Null on a standalone broker.
   const net::Address address_;
   std::string cluster_id_;
   std::int32_t controller_ = -1;
   std::vector<Node> nodes_;
-  std::vector<std::int32_t> unreachable_;  ///< nodes without a listener for this client
+  std::vector<std::int32_t> unreachable_;  ///< The brokers that lack the client's listener.
 };
 
-/// Calls `then` at once where this server is alone; else in the connection's loop, when this node
-/// knows who leads now, or after some seconds at most.
+/// Delays a response while this broker's metadata is likely to be stale, since clients would keep
+/// the stale answer. It waits up to a second for a pending failover, and up to five for the broker
+/// to catch up after its start. It then calls `then` in the connection's loop. A standalone broker
+/// calls `then` at once.
 void when_agreed(const Context& context, std::function<void()> then);
 
 }  // namespace spool::broker
