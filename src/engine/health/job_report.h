@@ -47,7 +47,7 @@ struct JobReport {
 
   TimestampMs time = {};  ///< The time at which the report was made.
   Run run = Run::kRunning;
-  std::optional<std::int64_t> exit_status = {};  ///< It is unset while the job runs.
+  std::optional<std::int64_t> exit_status = {};  ///< Unset while the job runs.
   std::string summary = "{}";                    ///< The JSON object of --summary.
   std::int64_t lost = 0;         ///< The count of lost offsets in `summary`. Only parse() sets it.
   std::int64_t lost_files = 0;   ///< The input files of which the run has lost text.

@@ -61,7 +61,7 @@ struct GroupFacts {
 /// The records of a job's dead-letter topic that no group has committed past.
 struct UnreadDeadLetters {
   std::string topic;
-  std::optional<std::int64_t> count;  ///< It is unset if the topic cannot be read.
+  std::optional<std::int64_t> count;  ///< Unset if the topic cannot be read.
   /// Says which permission is missing for an exact count, or is empty. `count` may then be too
   /// high.
   std::string denied = {};
