@@ -6,7 +6,8 @@ import subprocess
 import sys
 
 import search_path  # noqa: F401
-from harness import SPOOL, Server, equal, main, on_terminal, spool
+from harness import SPOOL, equal, main, on_terminal, spool
+from shell import each_backend
 from text_commands import has
 
 
@@ -52,24 +53,18 @@ def test_options_that_mean_something_else(root):
 
 
 def test_lag_as_time(root):
-    hub = f"{root}/hub"
-    for where in ["-d", f"{root}/log"], ["-b", f"127.0.0.1:{Server(hub).port}"]:
-        def run(*argv, status=0, where=where):
-            done = subprocess.run([SPOOL, *where, *argv], capture_output=True, check=False, timeout=60)
-            assert done.returncode == status, done
-            return done.stdout
-
+    for run in each_backend(root):
         for topic, age in ("t", "3h"), ("t", "2h"), ("t", "1h"), ("other", "1h"):
-            run("produce", topic, "--value", "x", "--timestamp", age)
-        run("consume", "t", "-g", "late", "-c", "1")
-        run("consume", "other", "-g", "done")
-        ages = {row["group"]: row["lag_ms"] for row in json.loads(run("group", "describe", "--long", "-J"))}
+            run(f"produce {topic} --value x --timestamp {age}")
+        run("consume t -g late -c 1")
+        run("consume other -g done")
+        ages = {row["group"]: row["lag_ms"] for row in json.loads("".join(run("group describe --long -J")))}
         assert ages["done"] == 0 and 7_200_000 <= ages["late"] < 10_800_000, ages
-        run("groups", "describe", "--group", "late", "--max-lag-time", "150m")
-        run("groups", "describe", "--max-lag-time", "90m", status=1)
-        run("groups", "describe", "-t", "other", "--max-lag", "0")
-        equal(run("groups", "list", "-t", "t"), b"late\n")
-        equal(len(json.loads(run("topic", "describe", "--topic", "t", "-J"))), 1)
+        run("groups describe --group late --max-lag-time 150m")
+        run("groups describe --max-lag-time 90m", 1)
+        run("groups describe -t other --max-lag 0")
+        equal(run("groups list -t t"), ["late"])
+        equal(len(json.loads("".join(run("topic describe --topic t -J")))), 1)
 
 
 def test_watch_shows_the_trend(root):
