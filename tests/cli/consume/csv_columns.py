@@ -10,7 +10,7 @@ import subprocess
 
 import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, equal, main, spool
-from shell import Shell
+from shell import each_backend
 
 NAMES = ['"a"', r'"\u0061"', '"a.b"', '""', r'"q\"\\("', '"é"', '"key"', '"x,y"']
 VALUES = ["null", "true", "false", "0", "-7", "1.50", "1e2", '""', '"null"', '"=1+1"', r'"a\r\n\"b\u00e9"', "[]",
@@ -72,8 +72,7 @@ def test_threads_print_one_header_and_every_field(root):
 
 def test_the_columns_are_the_fields_of_what_is_printed(root):
     rng = random.Random(1)
-    for served in False, True:
-        run = Shell(root, served)
+    for run in each_backend(root):
         for topic in "t", "u":
             values = ({"id": n, f"{topic}{n}": n} for n in range(30))
             run(f"produce {topic} -J --partitions 3", text="\n".join(json.dumps(

@@ -8,7 +8,7 @@ import subprocess
 
 import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, Server, equal, eventually, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SLOWS_DOWN = "one job at a time"
 GATED_JOB = 'cat >>$WORKER.jobs; until [ -e $WORKER.go ]; do sleep 0.05; done; exit 75'
@@ -37,16 +37,15 @@ class Worker:
         self.process.wait(PATIENCE)
 
 
-def queue(root, served=False, partitions=2):
-    run = Shell(root, served)
+def queue(run, partitions=2):
     for partition in range(partitions):
         run(f"produce t --partitions {partitions} -p {partition}", text="1\n2\n3\n4\n")
     return run
 
 
 def test_handover_is_no_crash(root):
-    for served in False, True:
-        run, previous = queue(root, served), None
+    for run in map(queue, each_backend(root)):
+        previous = None
         for name in "abcd":
             worker = Worker(run, name, GATED_JOB, "--dead-letter dead")
             worker.await_jobs(4)
@@ -58,7 +57,7 @@ def test_handover_is_no_crash(root):
 
 
 def test_handover_does_not_add_to_a_kill(root):
-    run = queue(root)
+    run = queue(Shell(root))
     for name in "abc":
         worker = Worker(run, name, GATED_JOB, "--dead-letter dead -j 8")
         worker.await_jobs(4 if name == "c" else 8)
@@ -68,7 +67,7 @@ def test_handover_does_not_add_to_a_kill(root):
 
 
 def test_second_kill_slows_down(root):
-    run = queue(root, partitions=1)
+    run = queue(Shell(root), partitions=1)
     for name, jobs in ("a", 4), ("b", 4), ("c", 1):
         worker = Worker(run, name, GATED_JOB, "--dead-letter dead")
         worker.await_jobs(jobs)
@@ -78,11 +77,11 @@ def test_second_kill_slows_down(root):
 
 def test_fatal_record_becomes_a_dead_letter(root):
     os.environ["XDG_STATE_HOME"] = root
-    for served in False, True:
-        run = queue(root, served, partitions=1)
+    for run in each_backend(root):
+        queue(run, partitions=1)
         line = [SPOOL, *run.where, "consume", "t", "-g", "g", "-j", "4", "--to", "out", "--dead-letter", "dead",
                 "--exec", "read n; [ $n != 3 ] || { kill -9 $PPID; exit 1; }; echo $n",
-                *["-Xgroup.instance.id=one"] * served]
+                *["-Xgroup.instance.id=one"] * run.remote]
         for _ in range(15):
             done = subprocess.run(line, cwd=run.folder, capture_output=True, timeout=PATIENCE, check=False)
             if done.returncode != -signal.SIGKILL:
@@ -92,7 +91,7 @@ def test_fatal_record_becomes_a_dead_letter(root):
 
 
 def hand_over_finished_jobs(root, machine):
-    run = queue(root, served=True)
+    run = queue(Shell(root, served=True))
     first = Worker(run, "a", RETRIED_JOB)
     first.await_jobs(6)
     run.append("b.go", "")

@@ -11,7 +11,7 @@ import subprocess
 
 import search_path  # noqa: F401
 from harness import PATIENCE, SPOOL, Server, equal, eventually, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 COUNT = 5000  # the first 1,000 stay on one thread
@@ -125,7 +125,7 @@ def results(values):
 
 def test_kills_leave_each_result_once(root):
     rand = random.Random(SEED)
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         jobs = {"p": "produce p in --resume p.state", "r": "replay in --speed max --to-topic r --resume r.state"}
         # A killed member of a cluster's group would hold its partitions until its session ends.
         if "-d" in run.where:

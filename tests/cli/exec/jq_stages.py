@@ -9,7 +9,7 @@ import subprocess
 
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, eventually, main, on_terminal
-from shell import Shell
+from shell import Shell, each_backend
 
 
 def jobs(framing=""):
@@ -19,7 +19,7 @@ def jobs(framing=""):
 
 
 def test_a_failed_record_stores_nothing(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run.append("in", 'a|[1,2]\nb|[3,"x"]\nc|[]\nd|\ne|[5]\n')
         framing = "-K '|' -Z -H h=1 --timestamp 4102444800"
         for topic in "in", *jobs():
@@ -41,7 +41,7 @@ def test_a_failed_record_stores_nothing(root):
 
 def test_kills_leave_each_result_once(root):
     rand = random.Random(int(os.environ.get("SPOOL_SEED", "1")))
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         program = "--jq '. as $n | range($n % 3) | [$n, .]'"
         # A killed member of a cluster's group would hold its partitions until its session ends.
         chosen = {target: job for target, job in jobs().items() if target != "c" or "-d" in run.where}

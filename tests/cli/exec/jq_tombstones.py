@@ -9,7 +9,7 @@ import random
 
 import search_path  # noqa: F401
 from harness import equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 
@@ -164,7 +164,7 @@ def test_deletions_pass_where_and_bypass_the_command(root):
     """Invariant: the target has the matching rows of the source, and the command sees only matching values."""
     rand = random.Random(SEED)
     copy = "while read -r row; do case $row in *n*) echo \"$row\";; *) exit 1;; esac; done"
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run("topics create rows -p 3 -c cleanup.policy=compact")
         updates = [(rand.randrange(12), rand.random() < 0.5) for _ in range(60)]
         run("produce rows -K: -Z", text="".join(
@@ -232,7 +232,7 @@ def test_a_command_keeps_a_tombstone(root):
 
 
 def test_a_result_for_an_unlisted_topic(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         run("produce in", text='"a"\n"in"\n"other"\n"x"\n')
         run("topics create other")
         for n, program in enumerate(["--jq '{topic: ., value: 1}'", "--exec 'jq -c \".topic = (.value | fromjson)\"'"]):

@@ -9,7 +9,7 @@ import subprocess
 
 import search_path  # noqa: F401
 from harness import SPOOL, Server, equal, eventually, main
-from shell import Shell
+from shell import Shell, each_backend
 
 FILTERS = {"""--jq 'select(.stauts == "paid")'""": ".stauts (did you mean .status?)",
            "--where '.detail.di > 0'": ".detail.di"}
@@ -60,7 +60,7 @@ def test_typos(root):
 
 
 def test_the_notice_comes_once_for_each_expression(root):
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         for n, program in enumerate(ABSENT):
             def says(options, count, n=n, run=run):
                 run(f"produce in{n}", text=orders(count))
@@ -121,7 +121,7 @@ def run_hint(run):
 
 def test_the_hints_bring_the_records_back(root):
     right, wrong = (f"""--jq 'select(.{field} == "paid").detail.id'""" for field in ("status", "stauts"))
-    for run in Shell(root), Shell(root, True):
+    for run in each_backend(root):
         def mistype(job, source, run=run):
             for count, first, program in (10, 0, right), (1500, 10, wrong):
                 run(f"produce {source} --key-from .detail.id", text=orders(count, first))

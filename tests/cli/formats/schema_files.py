@@ -6,7 +6,7 @@ import os
 
 import search_path  # noqa: F401
 from harness import equal, main
-from shell import Shell
+from shell import Shell, each_backend
 from side_files import versioned
 
 ORDER = '{"price":100,"qty":2}\n'
@@ -25,8 +25,7 @@ def store(run, version, text=ORDER):
 
 
 def test_a_second_id_stops_the_command(root):
-    for served in False, True:
-        run = Shell(root, served)
+    for run in each_backend(root):
         write_versions(run)
         store(run, 1)
         store(run, 2)
@@ -39,8 +38,7 @@ def test_a_second_id_stops_the_command(root):
 
 
 def test_a_job_saves_the_id_with_the_checksum(root):
-    for served in False, True:
-        run = Shell(root, served)
+    for run in each_backend(root):
         write_versions(run)
         jobs = [f"consume t -g g {PRICES}", f"consume t --offsets-file offsets {PRICES}",
                 "consume t -g stage --jq .price --to staged", "replay t --jq .price --to-topic copied --resume state"]

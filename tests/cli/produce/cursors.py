@@ -13,7 +13,7 @@ import time
 
 import search_path  # noqa: F401
 from harness import PATIENCE, Server, equal, eventually, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 JOB = "produce t --resume state --cursor-from .c"
@@ -26,7 +26,7 @@ echo >>calls
 
 
 def check_kills(root, ties, more):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         rng, rows, calls = random.Random(SEED), [], run.folder / "calls"
         run.append("source.sh", SOURCE)
         line = f"{JOB} --key-from .id --partitions 4 --paged {more} -- sh source.sh " + ("'>='" if ties else "'>' x")
@@ -80,7 +80,7 @@ def test_pages_end_among_ties(root):
     """Invariant: if a page is larger than any group of ties, every row is stored once, in order and in silence."""
     rng = random.Random(SEED)
     forms = {"": '{"c":%d,"id":%d}\n', "--input json": '{"c":%d,\n"id":%d}', "--input csv": "%d,%d\n"}
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         for n, (form, row) in enumerate(forms.items()):
             values = [value for value in range(12) for _ in range(rng.randint(1, 3))]
             (run.folder / "table").write_text("".join(f"{c} {i}\n" for i, c in enumerate(values)))
@@ -132,7 +132,7 @@ def test_order(root):
 
 
 def test_bad_records_come_once(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         feed(run, '{"c":1}\nnoise\n', 5)
         for _ in range(2):
             feed(run, "c,n\n1,a\n1,b,surplus\n", job=f"{JOB} --input csv --dead-letter dead")
@@ -144,7 +144,7 @@ def test_bad_records_come_once(root):
 def test_a_run_with_jq_is_one_transaction(root):
     rows = [{"c": n, "n": "1"} for n in range(30_000)] + [{"c": 30_000, "n": "x"}]
     job = f"{JOB} --jq '.n | tonumber' --summary"
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         for more, status, counts in (("", 5, (0, 0)), ("--dead-letter dead --max-failures 1", 1, (0, 0)),
                                      ("--dead-letter dead --max-failures 2", 0, (30_000, 1))):
             equal(feed(run, rows, status, f"{job} {more}"), "")

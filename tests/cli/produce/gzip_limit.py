@@ -60,7 +60,8 @@ def test_replay_rewrites_a_level_6_batch(root):
 
 def test_a_topic_with_gzip_as_its_compression_type(root):
     # The broker recompresses, and checks the size both before and after that.
-    for run, option in (Shell(root), ""), (Shell(root, True), "-z zstd:19"):
+    for run in each_backend(root):
+        option = "-z zstd:19" if run.remote else ""
         limit = prepare(run)
         run(f"topics create t -c max.message.bytes={limit} -c compression.type=gzip")
         run(f"produce t in {option}")
@@ -68,7 +69,8 @@ def test_a_topic_with_gzip_as_its_compression_type(root):
 
 
 def test_the_topic_can_keep_level_6(root):
-    for run, option in (Shell(root), ""), (Shell(root, True), "-z none"):
+    for run in each_backend(root):
+        option = "-z none" if run.remote else ""
         limit = prepare(run)
         run("topics create t -c compression.type=gzip -c compression.gzip.level=6")
         run(f"produce t in {option}")

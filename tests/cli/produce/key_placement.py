@@ -7,7 +7,7 @@ import random
 
 import search_path  # noqa: F401
 from harness import Server, equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 COMPACT = "--config-topic cleanup.policy=compact"
@@ -27,7 +27,7 @@ def split_keys(run, topic):
 
 
 def test_the_keys_of_a_topic_choose_the_hash(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         run("produce t -K: --partitions 3 --partitioner crc32", text=keys(0, 100))
         run("produce source -K:", text=keys(0, 100))
         run.append("in", keys(0, 100))
@@ -73,7 +73,7 @@ def test_the_evidence_for_crc32(root):
 
 
 def test_a_job_keeps_its_hash(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         for topic, before, after in ("a", "crc32", "murmur2"), ("b", "murmur2", "crc32"):
             job = f"produce {topic} {topic}.in -K: --resume {topic}.state"
             run(f"topics create {topic} -p 3 -c cleanup.policy=compact,delete")
@@ -96,7 +96,7 @@ def dump(run, topic, name):
 
 def test_dumps_go_into_any_partition_count(root):
     rng = random.Random(SEED)
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         for count in 1, 2, 3, 6:
             run(f"produce hashed{count} -K: --partitions {count}", text=keys(0, 100))
             dump(run, f"hashed{count}", f"dump{count}")

@@ -163,7 +163,7 @@ def test_skip_doubtful_uses_a_restored_checkpoint(root):
 
 
 def test_copies_moves_and_links(root):
-    for run in Shell(root), Shell(root, served=True):
+    for run in each_backend(root):
         def load(path, status=0, run=run):
             run.append("in", "x\n")
             run(f"produce t in --resume '{path}'", status)

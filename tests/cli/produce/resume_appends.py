@@ -9,13 +9,13 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import SPOOL, equal, eventually, main, spool
-from proxied_broker import serve
+from shell import Shell, each_backend
 
 
 class Job:
-    def __init__(self, root, remote):
-        self.log, self.file, self.state = (Path(root, f"{name}-{remote}") for name in ("log", "file", "state"))
-        where = ["-b", serve(self.log)[0].address] if remote else ["-d", self.log]
+    def __init__(self, run):
+        self.log, self.file, self.state = (run.folder / name for name in ("log", "file", "state"))
+        where = run.where if run.remote else ["-d", self.log]
         self.argv = [SPOOL, *where, "produce", "t", self.file, "--resume", self.state]
         self.lines = 0
         self.file.touch()
@@ -49,8 +49,8 @@ class Job:
 
 
 def test_checkpoints_are_appended_until_the_job_ends(root):
-    for remote in False, True:
-        job = Job(root, remote)
+    for run in each_backend(root):
+        job = Job(run)
         with job.following():
             job.checkpoint_a_line()
             before, inode = job.state.read_text(), job.state.stat().st_ino
@@ -58,14 +58,14 @@ def test_checkpoints_are_appended_until_the_job_ends(root):
                 job.checkpoint_a_line()
             text = job.state.read_text()
         equal((text[:len(before)], job.state.stat().st_ino), (before, inode))
-        equal(text[len(before):].count("update\n"), 6 if remote else 3)
+        equal(text[len(before):].count("update\n"), 6 if run.remote else 3)
         job.finish()
         equal(job.state.read_text().count("xxh3 "), 1)
 
 
 def test_a_torn_append_is_harmless(root):
-    for remote in False, True:
-        job = Job(root, remote)
+    for run in each_backend(root):
+        job = Job(run)
         for tear in (lambda u: u[:1], lambda u: u[:len(u) // 2], lambda u: u[:-5], lambda u: u[:-1],
                      lambda u: bytes(len(u)), lambda u: bytes(40) + u[40:], lambda u: u[:40] + bytes(len(u) - 40)):
             # On a cluster the next epoch is taken only after a sync, so only a further update can be torn.
@@ -73,13 +73,13 @@ def test_a_torn_append_is_harmless(root):
                 job.checkpoint_a_line()
             text = job.state.read_bytes()
             last = text.rindex(b"update\n")
-            job.state.write_bytes((text if remote else text[:last]) + tear(text[last:]))
+            job.state.write_bytes((text if run.remote else text[:last]) + tear(text[last:]))
             job.add_line()
             job.finish()
 
 
 def test_a_hard_link_keeps_its_checkpoint(root):
-    job, copy = Job(root, False), Path(root, "copy")
+    job, copy = Job(Shell(root)), Path(root, "copy")
     with job.following():
         job.checkpoint_a_line()
         os.link(job.state, copy)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import SPOOL, equal, main
-from shell import Shell
+from shell import Shell, each_backend
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 BERLIN = "CET-1CEST,M3.5.0,M10.5.0/3"
@@ -139,7 +139,8 @@ def test_names_of_zones(root):
 
 
 def test_errors_name_the_place(root):
-    for run, place in (Shell(root), "in the directory 'log'"), (Shell(root, True), "on the cluster at 127.0.0.1"):
+    for run in each_backend(root):
+        place = "on the cluster at 127.0.0.1" if run.remote else "in the directory 'log'"
         run.append("in", "1\n")
         run("produce gone in --resume state")
         run("topics create t")
@@ -151,8 +152,8 @@ def test_errors_name_the_place(root):
 
 
 def test_a_file_that_comes_again(root):
-    for served, mode in (False, ""), (True, "--transaction"):
-        run = Shell(root, served)
+    for run in each_backend(root):
+        mode = "--transaction" if run.remote else ""
         for name, text, warns in [("a", "1\n", 0), ("b", "1\n", 0), ("a", "2\n", 0), ("a", "1\n", 1),
                                   ("e", "", 0), ("e", "", 0)]:
             run.append(f"{name}.txt", text)
