@@ -21,6 +21,12 @@
 namespace spool {
 namespace {
 
+/// A transaction of this size finds its pages in the buffer of the previous one. New pages can cost
+/// more than all other work of a stage.
+constexpr std::size_t kTransactionBytes = std::size_t{16} << 20;
+/// Each partition adds so much, because it costs each commit two syncs.
+constexpr std::size_t kTransactionBytesPerPartition = std::size_t{512} << 10;
+
 class DirectoryTopicProducer final : public TopicProducer {
  public:
   DirectoryTopicProducer(const TopicInfo& info, const ProducerOptions& options, Batcher& batcher,
@@ -84,6 +90,12 @@ class DirectoryProducer final : public Producer {
     return "the broker did not confirm the commit: either all records are stored or none";
   }
 
+  std::size_t transaction_bytes_max() const override {
+    std::size_t bytes = kTransactionBytes;
+    for (const DirectoryTopicProducer& topic : open_)
+      bytes += topic.partition_count() * kTransactionBytesPerPartition;
+    return bytes;
+  }
   Result<void> commit_transaction(const TransactionOffsets* offsets) override {
     TRY(drain());
     transaction_->before_decision = nullptr;

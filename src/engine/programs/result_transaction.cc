@@ -27,6 +27,7 @@ Result<void> ResultTransaction::resolve_commit() {
   TRY_ASSIGN(const bool took_effect, output_.resolve_commit());
   TRY(records.open());
   bytes_max_ = output_.bytes_max();
+  policy_.expect_partitions(output_.partition_count());
   if (took_effect) on_commit();
   return {};
 }
