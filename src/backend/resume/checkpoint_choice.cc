@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "backend/resume/saved_definition.h"
+
 namespace spool {
 namespace {
 
@@ -56,15 +58,12 @@ bool CheckpointSearch::is_lost(const CheckpointCopy& record) const {
 }
 
 JobOverlap overlap_with_job(const CheckpointCopy& copy, const ResumeState& state,
-                            const ResumeOptions& job) {
-  if (!job.likeness) return JobOverlap::kOtherInput;
-  if (has_file_name_of(copy, job.path)) return job.likeness(state);
-  const auto has_other_program = [&](const SavedFact& fact) {
-    return fact.kind == SavedFact::Kind::kProgram && !copy.facts.contains(fact);
-  };
-  return copy.has_cursor || std::ranges::any_of(job.identity, has_other_program)
+                            const ResumeOptions& options) {
+  if (!options.likeness) return JobOverlap::kOtherInput;
+  if (has_file_name_of(copy, options.path)) return options.likeness(state);
+  return copy.has_cursor || !saved_definition(copy.facts).match(options.job).program
              ? JobOverlap::kOtherInput
-             : job.likeness(state);
+             : options.likeness(state);
 }
 
 CheckpointChoice choose_checkpoint(const CheckpointSearch& search) {

@@ -70,7 +70,7 @@ struct CheckpointChoice {
 /// `job`. A resume file of another name is a duplicate only if its program is the same too. It
 /// never is for a cursor, whose command may read other data through its environment.
 [[nodiscard]] JobOverlap overlap_with_job(const CheckpointCopy& copy, const ResumeState& state,
-                                          const ResumeOptions& job);
+                                          const ResumeOptions& options);
 
 /// Chooses the action, ignoring copies that newer ones have replaced. Among the copies with the
 /// job's own path, an offer comes first, then this directory's own copies, and then those of other

@@ -131,7 +131,7 @@ Result<void> update_offsets_file(Fs& fs, const std::string& path,
   for (const auto& [at, offset] : changes) {
     content.offsets[at] = offset;
     content.witnesses[at] = witnesses.at(at);
-    content.notes[at.topic] = {.period = note.period, .avro_ids = note.avro_ids};
+    content.notes[at.topic] = {.job = note.job};
     const auto id = ids.find(at.topic);
     if (id == ids.end()) {
       content.ids.erase(at.topic);

@@ -3,7 +3,7 @@
 /// the order of topics and partitions. reset-offsets --from-file reads it too. A comment `# TOPIC
 /// ID` in front of a topic says which one the offsets are of: another one may be made under its
 /// name. It may be missing, and so may a comment `# TOPIC PARTITION WITNESS` in front of an offset.
-/// A comment `# TOPIC WORD...` has the period and the schema ids of the topic's CommitNote.
+/// A comment `# TOPIC WORD...` has the topic's JobDefinition, in the words of a CommitNote.
 
 #include <map>
 #include <optional>

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/resume/saved_definition.h"
 #include "base/check.h"
 
 namespace spool {
@@ -72,12 +73,13 @@ Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOf
 }
 
 Result<void> check_period(const ConsumeOptions& options, const std::string& topic,
-                          const std::optional<TimeRange>& saved) {
+                          const JobDefinition& saved) {
   const GroupOptions& group = options.group;
-  if (saved == options.period || !options.keeps_position || group.commit == CommitRule::kNever)
+  if (saved.match({.period = options.period}).period || !options.keeps_position ||
+      group.commit == CommitRule::kNever)
     return {};
   const std::string_view kind = group.offsets_file ? "offsets file" : "group";
-  if (!saved)
+  if (!saved.period)
     return fail(Errc::kConflict,
                 fmt::format("{} has offsets in topic '{}', and a period would make it skip the "
                             "records of other times",
@@ -87,8 +89,19 @@ Result<void> check_period(const ConsumeOptions& options, const std::string& topi
               fmt::format("{} belongs to a period of topic '{}', and has passed over the records "
                           "of other times",
                           offsets_holder(group), topic),
-              {"to continue that period, use --during " + time_range_text(*saved),
+              {"to continue that period, use --during " + time_range_text(*saved.period),
                fmt::format("for other records, use a new {}", kind)});
+}
+
+Result<void> check_period(const ConsumeOptions& options, const ResumeFile& file) {
+  const JobDefinition saved = saved_definition(file.state().facts);
+  const JobDefinition run{.selection = file.options.job.selection, .period = options.period};
+  if (file.input().sources.empty() || saved.match(run).period) return {};
+  return fail(Errc::kConflict,
+              fmt::format("'{}' belongs to a replay {}", file.options.path,
+                          saved.period ? "with --during " + time_range_text(*saved.period)
+                                       : "without a period"),
+              {"give each period a --resume file of its own"});
 }
 
 void report_ignored_start(const GroupOptions& group, const Reporter& reporter) {

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "backend/partition_reader.h"
+#include "backend/resume/resume_file.h"
 #include "engine/consume/consume_options.h"
 #include "format/pattern.h"
 
@@ -50,12 +51,12 @@ class StartRule {
                                               const PartitionReader& reader,
                                               const Reporter& reporter);
 
-/// Fails with Errc::kConflict if the period of this run differs from `saved`, the period for which
-/// the offsets in `topic` were committed. That includes the case that only one of them has a
-/// period. The run would otherwise skip records that a job still needs. A run that commits nothing
-/// passes.
+/// Fails with Errc::kConflict if the period of this run does not match `saved`, the job that has
+/// committed the offsets in `topic`. A run that commits nothing passes.
 [[nodiscard]] Result<void> check_period(const ConsumeOptions& options, const std::string& topic,
-                                        const std::optional<TimeRange>& saved);
+                                        const JobDefinition& saved);
+/// Does the same for the job of a resume file. A file without positions passes.
+[[nodiscard]] Result<void> check_period(const ConsumeOptions& options, const ResumeFile& file);
 
 /// Tells a user at a terminal that the run continues at its offsets, despite -o or --from.
 void report_ignored_start(const GroupOptions& group, const Reporter& reporter);

@@ -3,6 +3,7 @@
 /// another resume file has already stored, as after a typo in the resume file's name. The command
 /// passes these functions to the backend in its ResumeOptions. `saved` is the other job's state.
 
+#include "backend/job_definition.h"
 #include "backend/resume/checkpoint.h"
 #include "engine/files/file_checkpoint.h"
 #include "engine/files/file_options.h"
@@ -24,11 +25,9 @@ namespace spool {
                                          const FileText::Decoding& decoding,
                                          const ResumeState& saved);
 
-/// Compares a new job that reads a command's output (--cursor-from) with the other job. `identity`
-/// has the command and the options, which are all that tells what such a job reads. Returns
-/// kSameOptions if they equal the saved ones and the other job has stored a record, or else
-/// kOtherInput. Older releases saved no options, and then the command alone decides.
-[[nodiscard]] JobOverlap overlap_of_cursor_job(const std::vector<SavedFact>& identity,
-                                               const ResumeState& saved);
+/// Compares a new job that reads a command's output (--cursor-from) with the other job. The command
+/// and the options are all that tells what such a job reads. Returns kSameOptions if they match the
+/// saved ones and the other job has stored a record, or else kOtherInput.
+[[nodiscard]] JobOverlap overlap_of_cursor_job(const JobDefinition& job, const ResumeState& saved);
 
 }  // namespace spool

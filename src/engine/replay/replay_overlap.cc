@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "backend/resume/saved_definition.h"
+
 namespace spool {
 
 const std::optional<PartitionOffsets>& ReplayOverlap::starts() {
@@ -20,13 +22,9 @@ JobOverlap ReplayOverlap::operator()(const ResumeState& saved) {
   // A killed run may have stored records beyond its checkpoint.
   if (point.target.count == 0 && !point.target.unfinished()) return JobOverlap::kOtherInput;
   const std::optional<TimeRange>& period = options_.read.period;
-  if (const auto stored = saved_period(saved); stored && period && period->from >= stored->before)
-    return JobOverlap::kOtherInput;
-  // The selection includes the partitions. Older releases saved none.
-  const auto selection =
-      std::ranges::find(saved.facts, SavedFact::Kind::kSelection, &SavedFact::kind);
-  const bool is_same = selection == saved.facts.end() ||
-                       std::ranges::count(options_.resume->identity, *selection) > 0;
+  const JobDefinition job = saved_definition(saved.facts);
+  if (job.period && period && period->from >= job.period->before) return JobOverlap::kOtherInput;
+  const bool is_same = job.match(options_.resume->job).selection;
   JobOverlap out = JobOverlap::kOtherInput;
   for (const InputProgress::Source& s : point.input.sources) {
     if (!s.id || std::ranges::count(from_.topics, s.id, &TopicInfo::id) == 0 ||

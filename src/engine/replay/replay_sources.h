@@ -180,7 +180,6 @@ class ReplaySources {
     /// ReplayTally::first_ranges.
     std::vector<ReplaySource*> pinned;
   };
-  [[nodiscard]] Result<void> pin_period();
   [[nodiscard]] Result<Starts> add_partitions();
   [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
                                               const InputProgress::Source& saved);
@@ -201,8 +200,5 @@ class ReplaySources {
   bool sync_failed_ = false;
   bool is_past_end_time_ = false;
 };
-
-/// Returns the period of the replay whose resume file holds `saved`, if it has one.
-[[nodiscard]] std::optional<TimeRange> saved_period(const ResumeState& saved);
 
 }  // namespace spool

@@ -97,7 +97,7 @@ TEST_F(StartRuleTest, OffsetsBelongToTheirPeriod) {
   const TimeRange second{TimestampMs(2000), TimestampMs(3000)};
   const auto conflicts = [&](std::optional<TimeRange> saved, std::optional<TimeRange> given) {
     options_.period = given;
-    const auto checked = check_period(options_, "a", saved);
+    const auto checked = check_period(options_, "a", {.period = saved});
     return !checked && checked.error().code == Errc::kConflict;
   };
   options_.group.name = "g";
