@@ -25,9 +25,9 @@ std::string offsets_holder(const GroupOptions& group) {
   return name ? fmt::format("group '{}'", *name) : "--offsets-from";
 }
 
-StartRule::StartRule(const ConsumeOptions& options, const PartitionOffsets& saved)
-    : options_(options), saved_(saved) {
-  if (!options.include) return;
+StartRule::StartRule(const ConsumeOptions& options, const PartitionOffsets& saved, Command command)
+    : options_(options), saved_(saved), is_replay_(command == Command::kReplay) {
+  if (!options.include || is_replay_) return;
   auto pattern = Regex::compile_whole(*options.include, "--include");
   CHECK(pattern.has_value());
   const auto matches = [&](const auto& entry) { return pattern->matches(entry.first.topic); };
@@ -36,15 +36,22 @@ StartRule::StartRule(const ConsumeOptions& options, const PartitionOffsets& save
 
 bool StartRule::has_begun(const std::string& topic) const {
   const auto first = saved_.lower_bound({topic, PartitionId(0)});
-  return (first != saved_.end() && first->first.topic == topic) ||
-         (include_ && include_->matches(topic));
+  if (first != saved_.end() && first->first.topic == topic) return true;
+  if (is_replay_) return !saved_.empty() && std::ranges::count(options_.topics, topic) == 0;
+  return include_ && include_->matches(topic);
+}
+
+bool StartRule::is_added(const TopicPartition& at) const {
+  const bool has_own_start =
+      !(is_replay_ && options_.follow) &&
+      (names_partition(options_, at.partition) || has_closed_range(options_, at.partition));
+  return !has_own_start && has_begun(at.topic);
 }
 
 bool StartRule::applies_to(const TopicPartition& at) const {
   if (!start_is_given(options_, at.partition)) return false;
   if (has_closed_range(options_, at.partition)) return true;
-  if (saved_.contains(at)) return false;
-  return options_.period || names_partition(options_, at.partition) || !has_begun(at.topic);
+  return !saved_.contains(at) && (options_.period || !is_added(at));
 }
 
 Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOffsets& saved,

@@ -2,7 +2,7 @@
 /// Decides what -o and --from mean for a consumer whose offsets outlast the run, in a group, an
 /// offsets file or the store of --offsets-from. They only say where a first run starts, so the same
 /// command can run again without repeating or skipping records. The Subscription applies these
-/// rules before it joins the group.
+/// rules before it joins the group. ReplaySources applies them to the positions of a resume file.
 ///
 /// A closed range has a fixed start and end in -o, as in `-o 100:200`. A period is the pair of
 /// times that --from and --until, or --during, give to such a consumer. It is saved with the
@@ -30,16 +30,25 @@ namespace spool {
 /// - The start of a closed range always applies, for check_closed_range().
 class StartRule {
  public:
-  /// Borrows both arguments.
-  StartRule(const ConsumeOptions& options, const PartitionOffsets& saved);
+  enum class Command : std::uint8_t { kConsume, kReplay };
 
+  /// Borrows `options` and `saved`.
+  StartRule(const ConsumeOptions& options, const PartitionOffsets& saved,
+            Command command = Command::kConsume);
+
+  /// Returns whether the options give consume a start for the partition, and that start applies.
   [[nodiscard]] bool applies_to(const TopicPartition& at) const;
+  /// Returns whether a partition without an offset has appeared since the job began, so that it is
+  /// read from its log start. For replay, the first two rules differ: every topic has begun with
+  /// the job unless the command names it, and with --follow no partition has a start of its own.
+  [[nodiscard]] bool is_added(const TopicPartition& at) const;
 
  private:
   [[nodiscard]] bool has_begun(const std::string& topic) const;
 
   const ConsumeOptions& options_;
   const PartitionOffsets& saved_;
+  const bool is_replay_;
   std::optional<Regex> include_;  ///< This is set only if a matching topic has offsets.
 };
 

@@ -92,6 +92,24 @@ TEST_F(StartRuleTest, AClosedRangeAlwaysApplies) {
   EXPECT_EQ(started(), "a2-0 a2-1 b-0 b-1");
 }
 
+TEST_F(StartRuleTest, AReplayHasBegunEveryTopicThatItDoesNotName) {
+  const auto is_added = [&](const std::string& topic) {
+    return StartRule(options_, saved_, StartRule::Command::kReplay)
+        .is_added({topic, PartitionId(1)});
+  };
+  options_.topics = {"a", "b"};
+  options_.include = "a.*";
+  EXPECT_FALSE(is_added("a2"));
+  commit("b", 0);
+  EXPECT_FALSE(is_added("a"));
+  EXPECT_TRUE(is_added("a2"));
+  EXPECT_TRUE(is_added("b"));
+  options_.partitions = {PartitionId(0), PartitionId(1)};
+  EXPECT_FALSE(is_added("b"));
+  options_.follow = true;
+  EXPECT_TRUE(is_added("b"));
+}
+
 TEST_F(StartRuleTest, OffsetsBelongToTheirPeriod) {
   const TimeRange first{TimestampMs(1000), TimestampMs(2000)};
   const TimeRange second{TimestampMs(2000), TimestampMs(3000)};
