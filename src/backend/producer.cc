@@ -4,10 +4,10 @@
 #include <random>
 
 #include <fmt/format.h>
-#include <xxhash.h>
 
 #include "backend/consumer.h"
 #include "backend/record_limit.h"
+#include "backend/resume/saved_definition.h"
 #include "base/clock.h"
 #include "base/shell_words.h"
 #include "store/internal_topics.h"
@@ -115,14 +115,13 @@ void TopicProducer::sample_keys() {
 /// A rerun must find each record where an interrupted run put it. So a job chooses before its first
 /// checkpoint, and keeps that choice once it has begun.
 void TopicProducer::keep_placement(ResumeFile& file) {
-  const SavedFact crc32{SavedFact::Kind::kCrc32Keys, XXH3_64bits(name().data(), name().size())};
-  const SavedFact unwrapped{SavedFact::Kind::kKeysDoNotWrap};
-  if (file.has_begun(name())) {
-    if (may_sample_ && file.remembers(crc32)) use_crc32();
-    folds_keys_ = !file.remembers(unwrapped);
+  if (const auto saved = saved_placement(file, name())) {
+    if (may_sample_ && saved->uses_crc32) use_crc32();
+    folds_keys_ = saved->folds_keys;
   } else {
-    partitioner_kind() == PartitionerKind::kCrc32 ? file.remember(crc32) : file.forget(crc32);
-    if (options_.folds_partitions && name() != file.options.side_target) file.remember(unwrapped);
+    save_placement(file, name(),
+                   {.uses_crc32 = partitioner_kind() == PartitionerKind::kCrc32,
+                    .folds_keys = !options_.folds_partitions});
   }
   may_sample_ = false;
 }
