@@ -153,6 +153,7 @@ class FileLoader {
   /// retention.bytes may lose some of its text. Clears an earlier mark if nothing of the file is
   /// stored. Returns true if the mark is new, so that it must be saved before any of the records.
   bool mark_if_partial(TrackedFile& file);
+  [[nodiscard]] bool is_lossy() const;
   /// Sets TrackedFile::is_partial for every file of which records may be in the target.
   void mark_begun_files_partial();
   /// Saves the files' positions. Does nothing without --resume, or while --skip-existing skips.
@@ -292,7 +293,6 @@ class FileLoader {
   /// stop.
   [[nodiscard]] bool wait(WrittenPaths& written);
   [[nodiscard]] Result<void> load();
-  void mark_files_of_old_release();
   [[nodiscard]] Result<void> check_signature(const OptionSignature& signature);
 
   const FileOptions& options_;
