@@ -67,7 +67,7 @@ struct CheckpointChoice {
 };
 
 /// Returns the CheckpointCopy::overlap of `copy`, whose checkpoint is `state`, with the starting
-/// `job`. A resume file of another name is a duplicate only if its program is the same too. It
+/// job. A resume file of another name is a duplicate only if its program is the same too. It
 /// never is for a cursor, whose command may read other data through its environment.
 [[nodiscard]] JobOverlap overlap_with_job(const CheckpointCopy& copy, const ResumeState& state,
                                           const ResumeOptions& options);
