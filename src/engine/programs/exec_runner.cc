@@ -185,7 +185,7 @@ bool ExecRunner::accept(const InputRecord& record) {
     return true;
   }
   results_.records.note_input(record);
-  results_.records.warn_if_split(record, options_.batch > 1);
+  results_.records.warnings.check_input(record, options_.batch > 1);
   if (job_cache_ != nullptr && has_filling_job(partition) &&
       job_cache_->ends_before(partition.jobs.back(), record.stored.offset))
     partition.jobs.back().close();
@@ -569,7 +569,7 @@ Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
   const std::string& delimiter = context_.rules.delimiter;
   if (job.count() == 1 && records.added.results > before + 1 && !delimiter.empty() &&
       job.input().find(delimiter) < job.input().rfind(delimiter))
-    records.warn_of_split(job.at, job.first());
+    records.warnings.warn_of_split(job.at, job.first());
   return {};
 }
 

@@ -185,7 +185,7 @@ void PipeRunner::add_text(std::string_view text) {
 bool PipeRunner::accept(const InputRecord& record) {
   add_records(record.id, record.at, record.stored.offset, 1);
   results_.records.note_input(record);
-  results_.records.warn_if_split(record, true);
+  results_.records.warnings.check_input(record, true);
   run_->keys.add(record.partition, run_->traces_keys ? record.decoded_key : std::nullopt);
   run_->origin.had_keys = run_->origin.had_keys || record.stored.key;
   if (run_->bytes == 0 && rules_.heading) add_text(rules_.heading());

@@ -2,15 +2,14 @@
 /// Turns the output of the user's program (--exec, --pipe or --jq) into records for the target
 /// topic. For each result it fills in what the program has left out, applies options such as
 /// --key-from, chooses the topic and the partition, validates the record, and adds it to the
-/// ProgramOutput. It also warns of likely mistakes such as lost keys, once for each kind. A runner
-/// reaches the builder as ResultTransaction::records.
+/// ProgramOutput. A runner reaches the builder as ResultTransaction::records.
 
-#include <bitset>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "engine/programs/record_copy.h"
+#include "engine/programs/records/result_warnings.h"
 #include "engine/programs/runner.h"
 #include "format/byte_scan.h"
 
@@ -51,7 +50,9 @@ class ResultBuilder {
   enum class Pass : std::uint8_t { kValidate, kAdd };
 
   explicit ResultBuilder(RunnerContext& context)
-      : context_(context), rules_(context.rules), output_(context.output) {}
+      : warnings(context), context_(context), rules_(context.rules), output_(context.output) {}
+
+  ResultWarnings warnings;
 
   /// Prepares the builder for new results: drops the cached route, and reads the options for
   /// parsing the output. Fails if those options are invalid. Call it again after each
@@ -117,12 +118,6 @@ class ResultBuilder {
   /// ResultOrigin::keys. They are needed if a result's partition may depend on whether its key
   /// occurred in the input.
   [[nodiscard]] bool needs_keys(int id);
-  /// Warns once if the input record may not survive being passed as text: a delimiter in it may
-  /// split it, or a null may come back as an empty string. `among_others` says that the same
-  /// invocation of the program gets further records.
-  void warn_if_split(const InputRecord& record, bool among_others);
-  /// Gives the warning about a delimiter in a value, for a caller that has found one by itself.
-  void warn_of_split(const TopicPartition& at, Offset offset);
 
   /// Counts what was added since the last commit. ResultTransaction resets it.
   struct Tally {
@@ -138,22 +133,6 @@ class ResultBuilder {
   [[nodiscard]] Result<void> skip(Offset offset, Error why);
 
  private:
-  enum class Warning : std::uint8_t {
-    kSplit,
-    kFragments,
-    kLostKey,
-    kNullKey,
-    kTombstone,
-    kSpreadKey,
-    kKeySchema,
-    kStateKey,
-    kCount,
-  };
-  /// Returns true the first time that it is called for `warning`.
-  [[nodiscard]] bool is_first(Warning warning) {
-    const auto bit = static_cast<std::size_t>(warning);
-    return !warned_.test(bit) && warned_.set(bit).any();
-  }
   [[nodiscard]] const ResultRoute& route_of(int id) {
     if (route_.first != id) route_ = {id, output_.route(id)};
     return route_.second;
@@ -173,10 +152,6 @@ class ResultBuilder {
   [[nodiscard]] bool keeps_time(const ProducerRecord& result, const ResultOrigin& origin) const;
   void drop_dead_letter_headers(ProducerRecord& record);
   [[nodiscard]] bool hides_tombstone(const ResultOrigin& origin) const;
-  void warn_about(const ParsedRecord& parsed, const Framer& framer);
-  void warn_of_text_key(std::string_view hint);
-  void warn_of_lost_key();
-  void warn_of_nulls(const InputRecord& record);
 
   RunnerContext& context_;
   const RunnerOptions& rules_;
@@ -192,7 +167,6 @@ class ResultBuilder {
   bool has_fragment_input_ = false;
   std::vector<HeaderView> headers_;
   std::vector<HeaderView> kept_headers_;
-  std::bitset<static_cast<std::size_t>(Warning::kCount)> warned_;
 };
 
 }  // namespace spool

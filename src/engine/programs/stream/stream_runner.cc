@@ -139,7 +139,7 @@ bool StreamRunner::accept(const InputRecord& record) {
             .hints);
     return false;
   }
-  if (context_.rules.key_delimiter) results_.records.warn_if_split(record, false);
+  if (context_.rules.key_delimiter) results_.records.warnings.check_input(record, false);
   if (sent_ == 0) first_.emplace(FirstSent{record.id, {record.stored, false}, steady_ms()});
   prepare_send(record.id, record.at, offset, 1);
   bypasses ? run_->add_bypassing(record) : run_->add(record);
