@@ -19,6 +19,9 @@ namespace spool {
 /// The hint is empty if the option is given already. It is also empty where the option is not
 /// allowed: with --offsets-file, or with neither a group nor a target topic.
 [[nodiscard]] std::string dead_letter_hint(const RunnerOptions& rules, const TopicPartition& at);
+/// Returns hints that suggest --dead-letter and --on-bad skip, for an error about a refused result.
+/// Returns none if such an option is given already, or if results do not go to a topic.
+[[nodiscard]] Hints refusal_hints(const RunnerOptions& rules);
 /// Returns the hint with the spool command, such as reset-offsets, that moves consume past the
 /// failed record. All earlier records must be committed. `kept_jobs` is the number of kept jobs
 /// that the move would discard. The hint is empty if the next run would not start at the committed

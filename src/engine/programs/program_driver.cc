@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "engine/programs/failure_hints.h"
-#include "engine/programs/result_builder.h"
 
 namespace spool {
 namespace {

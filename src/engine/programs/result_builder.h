@@ -5,10 +5,10 @@
 /// ProgramOutput. A runner reaches the builder as ResultTransaction::records.
 
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "engine/programs/record_copy.h"
+#include "engine/programs/records/result_routes.h"
 #include "engine/programs/records/result_warnings.h"
 #include "engine/programs/runner.h"
 #include "format/byte_scan.h"
@@ -18,19 +18,15 @@ namespace spool {
 /// The input that a result comes from: one record, or all the records that one invocation of the
 /// program has read, as with --batch or --pipe.
 struct ResultOrigin {
-  int id = 0;          ///< This identifies the input partition.
-  Offset offset = {};  ///< This is the offset of the first record.
+  int id = 0;          ///< Identifies the input partition.
+  Offset offset = {};  ///< The offset of the first record.
   /// If set, this record supplies the key, timestamp and headers that the result does not give.
   const RecordCopy* original = nullptr;
-  std::optional<PartitionId> partition = {};  ///< This is the partition of the first record.
+  std::optional<PartitionId> partition = {};  ///< The partition of the first record.
   /// The keys of all those records. Null if `original` is the only record.
   const InputKeys* keys = nullptr;
   bool had_keys = false;  ///< The input had keys, so a result without one is worth a warning.
 };
-
-/// Returns hints that suggest --dead-letter and --on-bad skip, for an error about a refused result.
-/// Returns none if such an option is given already, or if results do not go to a topic.
-[[nodiscard]] Hints refusal_hints(const RunnerOptions& rules);
 
 /// Call open() first. Then add each result in the way that suits the program's output:
 ///
@@ -41,8 +37,7 @@ struct ResultOrigin {
 /// - prepare() and then send() are for --jq and for plain copies, where there is no output to
 ///   parse.
 ///
-/// A route (ResultRoute) is the target topic for the results of one input partition, with the rules
-/// for choosing a partition there. One thread uses the builder.
+/// One thread uses the builder.
 class ResultBuilder {
  public:
   /// A runner may go through a program's output twice, so that it finds a bad result before it has
@@ -50,17 +45,19 @@ class ResultBuilder {
   enum class Pass : std::uint8_t { kValidate, kAdd };
 
   explicit ResultBuilder(RunnerContext& context)
-      : warnings(context), context_(context), rules_(context.rules), output_(context.output) {}
+      : routes(context),
+        warnings(context),
+        context_(context),
+        rules_(context.rules),
+        output_(context.output) {}
 
+  ResultRoutes routes;
   ResultWarnings warnings;
 
   /// Prepares the builder for new results: drops the cached route, and reads the options for
   /// parsing the output. Fails if those options are invalid. Call it again after each
   /// ProgramOutput::resolve_commit(), which may replace the topic that the route points to.
   [[nodiscard]] Result<void> open();
-  /// Drops the cached route. Call it after each commit, because a topic may gain partitions, or get
-  /// other configs.
-  void forget_route() { route_.first = -1; }
   /// Returns a new parser that splits the program's output into records for add(). It requires that
   /// results go to a topic.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
@@ -122,7 +119,7 @@ class ResultBuilder {
   /// Counts what was added since the last commit. ResultTransaction resets it.
   struct Tally {
     std::int64_t results = 0;
-    std::size_t bytes = 0;     ///< This estimates the size of the results and the dead letters.
+    std::size_t bytes = 0;     ///< The estimated size of the results and the dead letters.
     std::int64_t skipped = 0;  ///< Bad results that skip() has left out.
     std::int64_t dropped = 0;  ///< Input records for which --jq gave no result.
   };
@@ -133,14 +130,6 @@ class ResultBuilder {
   [[nodiscard]] Result<void> skip(Offset offset, Error why);
 
  private:
-  [[nodiscard]] const ResultRoute& route_of(int id) {
-    if (route_.first != id) route_ = {id, output_.route(id)};
-    return route_.second;
-  }
-  /// Returns the route to the topic that the result names, if that is one of several --to topics.
-  /// Returns route_of(id) if it names that target, its input's topic or none. Any other topic makes
-  /// it a bad result.
-  [[nodiscard]] Result<ResultRoute> route_for(const ParsedRecord& parsed, int id);
   [[nodiscard]] Result<void> update_state(const ParsedRecord& parsed, Framer& framer,
                                           const ResultOrigin& origin, Pass pass);
   [[nodiscard]] Result<void> refuse(Error why, Framer& framer, Offset offset, Pass pass);
@@ -158,11 +147,6 @@ class ResultBuilder {
   ProgramOutput& output_;
   FramingOptions framing_;
   bool is_plain_ = false;  ///< Each line is just a value, and no option changes or filters it.
-  /// This caches the last route, with its partition id.
-  std::pair<int, ResultRoute> route_{-1, {}};
-  /// The last partition id and topic name for which route_for() fell back to route_of().
-  /// Remembering them saves checking the name again.
-  std::pair<int, std::string> checked_topic_{-1, {}};
   TimestampMs oldest_input_{INT64_MAX};
   bool has_fragment_input_ = false;
   std::vector<HeaderView> headers_;

@@ -23,7 +23,7 @@ constexpr std::int64_t kUncountedHeldMax = 1000;
 }  // namespace
 
 Result<void> ResultTransaction::resolve_commit() {
-  records.forget_route();  // the output may replace its topics, and then fail
+  records.routes.forget();  // the output may replace its topics, and then fail
   TRY_ASSIGN(const bool took_effect, output_.resolve_commit());
   TRY(records.open());
   bytes_max_ = output_.bytes_max();
@@ -190,7 +190,7 @@ std::int64_t ResultTransaction::count_processed() const {
 void ResultTransaction::on_commit(std::int64_t took_ms) {
   ++commits_;
   output_.release(staged_);
-  records.forget_route();
+  records.routes.forget();
   for (const auto& [id, next] : staged_)
     refusals_.erase(refusals_.lower_bound({staged_names_.at(id), Offset(0)}),
                     refusals_.lower_bound({staged_names_.at(id), next}));
