@@ -19,6 +19,8 @@ namespace spool::jq {
 /// The same for `<`, `<=`, `>` and `>=`. An empty string is less than any number, as null is. A
 /// number and any other text raise an error.
 [[nodiscard]] std::partial_ordering order_by_value(Run& run, const Value& a, const Value& b);
+/// Returns whether Run::error is from comparing `$timestamp` with a number that looks like seconds.
+[[nodiscard]] bool has_met_plain_seconds(const Run& run);
 [[nodiscard]] std::vector<Member> sorted_members(const Value& object);
 
 /// A number, or the one that a typed string compares equal with.

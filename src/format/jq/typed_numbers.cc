@@ -1,12 +1,10 @@
 #include "format/jq/typed_numbers.h"
 
 #include <array>
-#include <tuple>
 
 #include <fmt/format.h>
 
 #include "format/avro_logical.h"
-#include "format/jq/operators.h"
 
 namespace spool::jq {
 namespace {
@@ -24,9 +22,6 @@ class NumberType final : public JsonType {
 };
 
 constexpr std::array kUnitNames{"days", "seconds", "milliseconds", "microseconds", "nanoseconds"};
-constexpr std::string_view kPlainSeconds =
-    "cannot compare $timestamp, in milliseconds, with a number that looks like seconds; for "
-    "seconds, use $timestamp / 1000";
 const NumberType decimal_type{};
 const NumberType record_time_type{};
 const std::array<NumberType, kUnitNames.size()> time_types{};
@@ -163,6 +158,10 @@ Value record_time(TimestampMs time) {
   return out;
 }
 
+bool is_record_time(const Value& value) {
+  return value.type == &record_time_type;
+}
+
 std::string MixedTimeUnits::what() const {
   return fmt::format("cannot mix a time in {} with one in {}",
                      kUnitNames.at(static_cast<std::size_t>(first)),
@@ -171,22 +170,6 @@ std::string MixedTimeUnits::what() const {
 
 void check_units(std::optional<TimeUnit> a, std::optional<TimeUnit> b) {
   if (a && b && a != b) throw MixedTimeUnits{*a, *b};
-}
-
-void check_compared_times(Run& run, const Value& a, const Value& b) {
-  // As seconds these are the years 1973 to 2286, and as milliseconds the first months of 1970.
-  constexpr long double kSecondsMin = 1e8L;
-  constexpr long double kSecondsEnd = 1e10L;
-  if (!a.is(Kind::kNumber) && !b.is(Kind::kNumber)) return;
-  check_units(unit_of(a), unit_of(b));
-  const auto& [time, other] = a.type == &record_time_type ? std::tie(a, b) : std::tie(b, a);
-  if (time.type != &record_time_type || unit_of(other) || time.to_number() < kSecondsEnd) return;
-  if (const auto n = quantity(run, other); n >= kSecondsMin && n < kSecondsEnd)
-    run.raise(Value::string(kPlainSeconds));
-}
-
-bool has_met_plain_seconds(const Run& run) {
-  return run.error && run.error->is(Kind::kString) && run.error->chars == kPlainSeconds.data();
 }
 
 }  // namespace spool::jq

@@ -6,7 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "format/jq/run.h"
+#include "format/jq/value.h"
+#include "record/record.h"
 
 namespace spool::jq {
 
@@ -29,6 +30,7 @@ enum class TimeUnit : std::uint8_t { kDays, kSeconds, kMilliseconds, kMicrosecon
 [[nodiscard]] Value with_unit(Value number, std::optional<TimeUnit> unit);
 /// The value of `$timestamp`.
 [[nodiscard]] Value record_time(TimestampMs time);
+[[nodiscard]] bool is_record_time(const Value& value);
 
 /// Thrown, so that no `try` of the program can catch it: the program is wrong for every record.
 struct MixedTimeUnits {
@@ -39,11 +41,5 @@ struct MixedTimeUnits {
 };
 /// Throws if both units are known, and differ.
 void check_units(std::optional<TimeUnit> a, std::optional<TimeUnit> b);
-/// The same for the sides of a comparison, unless both are strings. Beside `$timestamp`, a plain
-/// number such as 1769860800 looks like seconds. That raises an ordinary error, since the number
-/// may come from one record.
-void check_compared_times(Run& run, const Value& a, const Value& b);
-/// Whether Run::error is that one.
-[[nodiscard]] bool has_met_plain_seconds(const Run& run);
 
 }  // namespace spool::jq
