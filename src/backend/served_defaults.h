@@ -2,6 +2,7 @@
 /// Gives a directory's topics the defaults of the broker that serves it, so that a local producer
 /// knows what that broker will refuse or delete. The topics inherit them: TopicConfig::is_set()
 /// still says what a topic sets itself, and only that lets a local command delete records.
+/// The directory backend implements the class, in directory/served_defaults.cc.
 
 #include <optional>
 

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "backend/broker_config_requests.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/kafka/kafka_backend.h"
 #include "base/text_file.h"
+#include "client/broker_config_requests.h"
 #include "client/cluster/admin_channel.h"
 #include "protocol/errors.h"
 #include "protocol/messages/configs.h"

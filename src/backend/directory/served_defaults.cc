@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "backend/broker_config_requests.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "base/clock.h"
+#include "client/broker_config_requests.h"
 
 namespace spool {
 namespace {
