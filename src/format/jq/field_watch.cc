@@ -84,7 +84,7 @@ FieldWatch::FieldWatch(Program& program, JsonQuery::Job& job) : program_(program
     bit = std::max(bit, bit << 1);  // Paths beyond the last bit share it.
   }
   for (const std::string_view name : unset)
-    command_settings().reporter.warning(
+    query_settings().reporter.warning(
         fmt::format("{} uses the environment variable {}, which is not set, and so is null",
                     program.option, printable(name)),
         {"export it, pass it with --arg, or give it a default with //",
@@ -177,8 +177,7 @@ Diagnostic FieldWatch::notice() const {
 void FieldWatch::report() {
   const std::lock_guard guard(mutex_);
   if (records_ == 0 || closed_.exchange(true)) return;
-  if (const Diagnostic told = notice(); !told.text.empty())
-    command_settings().reporter.report(told);
+  if (const Diagnostic told = notice(); !told.text.empty()) query_settings().reporter.report(told);
 }
 
 }  // namespace spool::jq

@@ -14,7 +14,7 @@ namespace {
 /// Returns the options that give jq the variables which `program` may use, each before a blank.
 std::string variables_for_jq(std::string_view program) {
   std::string out;
-  for (const auto& [name, text, is_json, file] : command_settings().variables) {
+  for (const auto& [name, text, is_json, file] : query_settings().variables) {
     if (program.find('$' + name) == program.npos && program.find("$ARGS") == program.npos) continue;
     const std::string_view option =
         file ? (is_json ? "slurpfile" : "rawfile") : (is_json ? "argjson" : "arg");
@@ -109,7 +109,7 @@ void Scanner::refuse(std::string_view where, std::string_view what, std::string 
   if (error) return;
   constexpr std::size_t kRepeatedMax = 500;
   // jq knows nothing about the record, or about tables.
-  const bool is_portable = !program_.sees_record && command_settings().tables.empty();
+  const bool is_portable = !program_.sees_record && query_settings().tables.empty();
   std::string program = text_.size() <= kRepeatedMax && is_portable ? std::string(text_) : "...";
   if (program_.role == JsonQuery::Role::kFilter && !program.starts_with("select("))
     program = "select(" + program + ")";

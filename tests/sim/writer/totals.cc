@@ -1,7 +1,7 @@
 #include "totals.h"
 
 #include "directory_topic.h"
-#include "format/jq/json_query.h"
+#include "format/jq/query_settings.h"
 #include "worker.h"
 
 namespace spool::sim {
@@ -89,7 +89,7 @@ class TotalsJob {
 Outcome run_totals(std::uint64_t seed, bool trace, const std::string& /*folder*/) {
   // A process configures its expressions only once.
   static const auto configured =
-      JsonQuery::configure({.variables = {}, .reporter = {}, .offers_state = true});
+      configure_queries({.variables = {}, .reporter = {}, .offers_state = true});
   World world(seed, trace);
   Outcome out;
   try {
