@@ -21,6 +21,7 @@
 #include "engine/replay/replay_attempt.h"
 #include "engine/replay/replay_loop.h"
 #include "engine/replay/replay_overlap.h"
+#include "format/jq/query_watch.h"
 #include "io/posix_fs.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
@@ -516,7 +517,7 @@ int ReplayCommand::run() {
         {"a replay that has --resume FILE from its first run continues where it stopped"});
   filter_.report_mistakes(from_.engine.reporter);
   printer_.report_failures();
-  if (options_.read.group.jq) options_.read.group.jq->report_mistakes(console());
+  if (options_.read.group.jq) report_query_mistakes(*options_.read.group.jq, console());
   if (result != status::kOk) return result;
   if (options_.read.tail && !options_.read.follow)
     explain_filtered_tail(*options_.read.tail, from_.engine);

@@ -16,13 +16,13 @@ constexpr std::string_view kExpressionsKey = "expressions:";
 
 FieldNotice::FieldNotice(std::vector<JsonQuery> queries, Options options)
     : queries_(std::move(queries)), is_attended_(options.is_attended) {
-  using Audience = JsonQuery::Job::Audience;
+  using Audience = WatchedJob::Audience;
   job_->follows = options.follows;
   job_->audience = is_attended_ || options.saves_position ? Audience::kUser : Audience::kScript;
   job_->redo_hint = std::move(options.redo_hint);
   std::string all;
   for (const JsonQuery& query : queries_) {
-    query.watch(job_);
+    watch_fields(query, job_);
     all.append(query.text()) += '\0';
   }
   hash_ = fmt::format("{:08x}", crc32c(as_bytes(all)));
@@ -32,7 +32,7 @@ void FieldNotice::remember_saved_hash(std::string_view hash) {
   // After its first record, a run may meet the hash that it has saved itself.
   if (hash != hash_ || job_->has_read) return;
   is_known_ = true;
-  if (!is_attended_) job_->audience = JsonQuery::Job::Audience::kNobody;
+  if (!is_attended_) job_->audience = WatchedJob::Audience::kNobody;
 }
 
 std::string FieldNotice::hash_to_save() const {
@@ -49,7 +49,7 @@ void FieldNotice::update_advised(std::set<std::string>& keys) {
 
 void FieldNotice::report() const {
   for (const JsonQuery& query : queries_)
-    query.report_absent_fields();
+    report_absent_fields(query);
 }
 
 void on_caught_up(const GroupOptions& options) {

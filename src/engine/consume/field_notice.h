@@ -2,7 +2,7 @@
 /// Decides when produce, replay or `consume -g` prints the notice about absent fields. The notice
 /// names each field that an expression uses but that no record has had, such as the typing error in
 /// `--where .staus`. The expressions are those of --where, --jq, --key-from and --timestamp-from.
-/// JsonQuery collects the absent fields and prints the notice.
+/// FieldWatch collects the absent fields and prints the notice.
 ///
 /// Whether a run gets the notice depends on how it is run:
 /// - An attended run, which a person watches, as on a terminal, always gets it.
@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "format/jq/json_query.h"
+#include "format/jq/query_watch.h"
 
 namespace spool {
 
@@ -28,9 +28,9 @@ class FieldNotice {
   struct Options {
     /// This is a dry run, or it shows routine messages, as on a terminal.
     bool is_attended = false;
-    bool saves_position = false;         ///< The job has --resume or a group.
-    bool follows = false;                ///< The command has -f.
-    JsonQuery::Job::RedoHint redo_hint;  ///< Returns a hint on how to process the records again.
+    bool saves_position = false;     ///< The job has --resume or a group.
+    bool follows = false;            ///< The command has -f.
+    WatchedJob::RedoHint redo_hint;  ///< Returns a hint on how to process the records again.
   };
   /// Makes the queries collect their absent fields. Construct it before the first record.
   FieldNotice(std::vector<JsonQuery> queries, Options options);
@@ -52,7 +52,7 @@ class FieldNotice {
  private:
   const std::vector<JsonQuery> queries_;
   const bool is_attended_;
-  const std::shared_ptr<JsonQuery::Job> job_ = std::make_shared<JsonQuery::Job>();
+  const std::shared_ptr<WatchedJob> job_ = std::make_shared<WatchedJob>();
   std::string hash_;
   std::atomic<bool> is_known_ = false;
 };

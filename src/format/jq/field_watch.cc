@@ -53,7 +53,7 @@ std::string with_nearest(const std::string& path, const std::string& nearest) {
 }
 
 /// A job without a target topic has no way to process its records again.
-bool has_target(const JsonQuery::Job& job) {
+bool has_target(const WatchedJob& job) {
   return job.redo_hint != nullptr;
 }
 
@@ -68,7 +68,7 @@ std::string with_suggestion(const std::string& path, std::span<const std::string
   return with_nearest(path, nearest_field(path.substr(1, path.find_first_of(".[", 1) - 1), names));
 }
 
-FieldWatch::FieldWatch(Program& program, JsonQuery::Job& job) : program_(program), job_(job) {
+FieldWatch::FieldWatch(Program& program, WatchedJob& job) : program_(program), job_(job) {
   std::set<std::string_view> unset;
   std::uint64_t bit = 1;
   for (const auto& [node, is_optional] : named_paths(program)) {
@@ -119,7 +119,7 @@ void FieldWatch::find_unvisited(Run& run) const {
 }
 
 void FieldWatch::note_record(Run& run) {
-  using Audience = JsonQuery::Job::Audience;
+  using Audience = WatchedJob::Audience;
   if (!job_.has_read.load(std::memory_order_relaxed)) job_.has_read = true;
   if (is_open() &&
       (job_.audience == Audience::kNobody || (job_.audience == Audience::kScript && gave_data_)))
@@ -156,7 +156,7 @@ Diagnostic FieldWatch::notice() const {
     if (std::ranges::count(list, text) == 0) list.push_back(text);
   }
   const bool is_fruitless = needed != nullptr && !gave_data_;
-  if (job_.audience == JsonQuery::Job::Audience::kScript && !is_fruitless) return {};
+  if (job_.audience == WatchedJob::Audience::kScript && !is_fruitless) return {};
   std::vector<std::string> facts;
   if (!fields.empty()) facts.push_back(fmt::format("no record has {}", fmt::join(fields, ", ")));
   for (const std::string& pattern : patterns)

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "format/jq/query_watch.h"
 #include "format/jq/run.h"
 #include "format/jq/syntax.h"
 
@@ -16,7 +17,7 @@ namespace spool::jq {
 class FieldWatch {
  public:
   /// Warns of unset variables, and gives each needed path a WatchedPath::bit. Borrows both.
-  FieldWatch(Program& program, JsonQuery::Job& job);
+  FieldWatch(Program& program, WatchedJob& job);
 
   /// `parent` lacks the field at `key`, which is the first step of `path` that fails.
   void note_miss(WatchedPath& path, const Value& parent, std::string_view key);
@@ -32,13 +33,13 @@ class FieldWatch {
   [[nodiscard]] Diagnostic notice() const;
 
   const Program& program_;
-  JsonQuery::Job& job_;
+  WatchedJob& job_;
   std::vector<const Node*> named_;    ///< its paths and patterns, but not what it only assigns to
   std::atomic<bool> closed_ = false;  ///< no notice will come
   std::atomic<bool> gave_data_ = false;
   std::mutex mutex_;  ///< guards all below, and WatchedPath::nearest
   std::int64_t records_ = 0;
-  JsonQuery::Job::Starts starts_;
+  WatchedJob::Starts starts_;
 };
 
 /// Notes whether a record has the path, or has text that the pattern matches.

@@ -33,6 +33,15 @@ std::size_t skip_value(std::string_view json, std::size_t at) {
 
 }  // namespace
 
+std::optional<std::vector<std::string_view>> json_field_names(std::string_view json) {
+  const JsonFields fields(json);
+  if (!fields.is_object()) return std::nullopt;
+  std::vector<std::string_view> out(fields.size());
+  for (std::size_t i = 0; i < out.size(); ++i)
+    out[i] = fields.name_at(i);
+  return out;
+}
+
 void FieldSet::add(std::string_view name) {
   // Such a name has another spelling in JSON.
   if (name.find_first_of("\"\\") == name.npos) starts_.push_back('"' + std::string(name) + "\":");

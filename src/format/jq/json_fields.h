@@ -3,6 +3,7 @@
 /// each field would be quadratic, because each compares the whole value with the cached one.
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,10 @@ class JsonFields {
   jq::Run* run_ = nullptr;  ///< null until the first append()
   std::size_t next_ = 0;    ///< the position of the field that is probably wanted next
 };
+
+/// Returns the names of an object's fields in order, or nullopt for any other value. They are valid
+/// until this thread's next query.
+[[nodiscard]] std::optional<std::vector<std::string_view>> json_field_names(std::string_view json);
 
 /// Tells, without parsing it, that a value has no field beyond the known ones.
 class FieldSet {
