@@ -17,6 +17,7 @@
 #include "engine/produce/load_sink.h"
 #include "engine/produce/result_hooks.h"
 #include "engine/programs/cursor/refetched_results.h"
+#include "format/jq/program_facts.h"
 
 namespace spool {
 
@@ -128,7 +129,7 @@ class ProgramLoadSink final : public LoadSink {
   bool holds_back_log_ = false;  ///< The next attempt must leave out the log that has failed.
   /// The --jq filter has `.[]`, and the user is not yet warned that --input json also splits
   /// arrays.
-  bool warns_of_split_ = options_.program.jq && options_.program.jq->iterates_input();
+  bool warns_of_split_ = options_.program.jq && iterates_input(*options_.program.jq);
   bool warned_of_partitions_ = false;
 };
 

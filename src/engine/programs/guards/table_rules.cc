@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "format/jq/program_facts.h"
 #include "format/json_record.h"
 #include "format/pattern.h"
 
@@ -20,14 +21,14 @@ bool keeps_input_keys(const ConsumeOptions& options) {
   const GroupOptions& group = options.group;
   if (group.shape.key_from || (group.aggregate && group.aggregate->gives_totals())) return false;
   if (group.exec) return options.inherits_keys();
-  return !group.jq || !group.jq->makes_records() || !group.jq->may_name_key();
+  return !group.jq || !group.jq->makes_records() || !may_name_field(*group.jq, "key");
 }
 
 bool filters_table_by_value(const TableJob& job) {
   const ConsumeOptions& options = job.options;
   // A single run of --last-per-key tests only the current rows.
   if (options.last_per_key && !options.follow && !options.keeps_position) return false;
-  return (has_grep(options) || std::ranges::any_of(job.where, &JsonQuery::depends_on_value)) &&
+  return (has_grep(options) || std::ranges::any_of(job.where, depends_on_value)) &&
          keeps_input_keys(options) &&
          std::ranges::any_of(job.sources, &TopicConfig::compacts, &TopicInfo::config);
 }
@@ -55,7 +56,7 @@ std::string value_condition(const TableJob& job) {
   std::vector<std::string> tests;
   if (has_grep(job.options)) tests.push_back(grep_as_jq(job.options));
   for (const JsonQuery& query : job.where)
-    if (query.depends_on_value()) tests.emplace_back(query.text());
+    if (depends_on_value(query)) tests.emplace_back(query.text());
   return tests.size() == 1 ? tests.front() : fmt::format("({})", fmt::join(tests, ") and ("));
 }
 
@@ -75,8 +76,7 @@ Hints filter_hints(const TableJob& job) {
   const std::string keeping =
       fmt::format("select({}){}", test, jq ? fmt::format(" | {}", jq->text()) : "");
   // Only --grep suits values that are not JSON.
-  const bool is_json =
-      options.schemas.value || std::ranges::any_of(job.where, &JsonQuery::depends_on_value);
+  const bool is_json = options.schemas.value || std::ranges::any_of(job.where, depends_on_value);
   const std::string_view row = jq ? jq->text() : is_json ? "." : "$value";
   const std::string deleting =
       jq && jq->makes_records()

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "format/jq/program_facts.h"
+
 namespace spool {
 namespace {
 
@@ -81,9 +83,7 @@ TEST(RecordFilter, ATombstoneIsNoBadRecord) {
 
 TEST(JsonQuery, KnowsWhetherItSelectsByMetadata) {
   const auto by_metadata = [](const char* text) {
-    return JsonQuery::compile(text, "--jq", JsonQuery::Role::kProgram)
-        .value()
-        .selects_by_metadata();
+    return selects_by_metadata(JsonQuery::compile(text, "--jq", JsonQuery::Role::kProgram).value());
   };
   for (const char* text :
        {R"(select($key == "a"))", R"(select($headers.kind == "a") | .name)",
