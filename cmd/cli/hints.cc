@@ -246,8 +246,17 @@ std::string_view guessed_command(std::string_view word) {
   return {};
 }
 
-std::string typo_hint(const Nearest& nearest) {
-  return nearest.name().empty() ? "" : fmt::format("did you mean '{}'?", nearest.name());
+std::string typo_hint(const Nearest& nearest, std::string_view dashes = "") {
+  return nearest.name().empty() ? "" : fmt::format("did you mean '{}{}'?", dashes, nearest.name());
+}
+
+/// Returns whether the words share their first letter, or differ only by one slip in a long name.
+/// Otherwise they just rhyme, as "session" and "version" do.
+bool begins_alike(std::string_view typed, std::string_view name) {
+  constexpr std::size_t kLongName = 6;
+  if (name.starts_with(typed.substr(0, 1))) return true;
+  return name.size() >= kLongName && typed.size() <= name.size() + 1 &&
+         edit_distance(typed, name) == 1;
 }
 
 }  // namespace
@@ -271,17 +280,17 @@ std::string option_hint(const CommandDef& command, std::string_view option, std:
   if (command.name == "consume" && option.size() == 2 && option[1] >= '0' && option[1] <= '9')
     return "use -n N for the last records, or -c N for the first";
   if (!option.starts_with("--")) return {};
-  Nearest nearest(option);
-  const auto offer = [&](std::span<const OptionDef> options) {
-    for (const OptionDef& o : options) {
-      nearest.offer(fmt::format("--{}", o.name));
-      for (const std::string_view alias : split(o.aliases, ','))
-        nearest.offer(fmt::format("--{}", alias));
-    }
+  const std::string_view typed = option.substr(2);
+  Nearest nearest(typed);
+  const auto offer = [&](std::string_view name) {
+    if (begins_alike(typed, name)) nearest.offer(name);
   };
-  offer(command.options);
-  offer(common_options());
-  return typo_hint(nearest);
+  for (const std::span<const OptionDef> options : {command.options, common_options()})
+    for (const OptionDef& o : options) {
+      offer(o.name);
+      std::ranges::for_each(split(o.aliases, ','), offer);
+    }
+  return typo_hint(nearest, "--");
 }
 
 std::string command_hint(std::string_view word) {

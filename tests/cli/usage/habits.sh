@@ -98,6 +98,13 @@ says 2 'use -n N' consume logins --lines=2
 says 2 "unknown command 'cosnume' hint: did you mean 'consume'?" cosnume logins
 says 2 "unknown option '--ofset' hint: did you mean '--offset'?" consume logins --ofset 1
 lines err 2 || fail 'a specific hint is followed by another'
+says 2 "did you mean '--offset'?" consume logins --ffset 1
+says 2 "did you mean '--from-beginning'?" consume logins --from-begining
+says 2 "did you mean '--max-messages'?" consume logins --max-mesage 1
+# An option that only rhymes, or shares the dashes and little else, is no suggestion.
+for option in --session --sum --sort --mount; do
+	says 2 "unknown option '$option' hint: see 'spool consume -h'" consume logins "$option"
+done
 says 2 "unknown action 'lsit' hint: did you mean 'list'?" topics lsit
 says 2 "unknown action 'descrbe' hint: did you mean 'describe'?" groups descrbe
 says 2 "unknown action 'delte' hint: did you mean 'delete'?" topics delte
