@@ -157,7 +157,7 @@ std::string command_without_program(std::string_view command, const std::vector<
   };
   const auto is_kept = [&](const OptionDef* o) {
     return args.has(*o) && o->heading != declared::kPrograms[0].heading &&
-           o->heading != declared::kRetries[0].heading &&
+           o->heading != declared::kTotalsHeading && o->heading != declared::kRetries[0].heading &&
            !is_among(*o, {"linger", "rate", "dead-letter", "follow"}) &&
            !is_among(*o, {"name", "expect-run", "expect-result"}) && !is_among(*o, dropped);
   };

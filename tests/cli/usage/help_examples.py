@@ -111,6 +111,15 @@ def check_help(command, fixture):
     return checked
 
 
+def check_sections(fixture):
+    text = output("spool consume --help", fixture)
+    assert "\nconsumer group options:\n  -g, " in text
+    for subject, names in (("totals and $state", "by stats reduce window within state"),
+                           ("table and file", "to-table db to-file"), ("join", "lookup")):
+        section = text.partition(f"\n{subject} options:\n")[2].partition("\n\n")[0]
+        assert re.findall(r"^ {6}--(\S+)", section, re.M) == names.split(), (subject, section)
+
+
 def main():
     with tempfile.TemporaryDirectory() as root:
         Path(root, "spool").symlink_to(Path(os.environ["SPOOL"]).resolve())
@@ -119,7 +128,7 @@ def main():
         output(SETUP, fixture)
         checked = check_help("spool", fixture)
         assert {"spool serve", "spool topics trim", "spool groups copy"} <= set(checked), checked
-        assert "\nconsumer group options:\n  -g, " in output("spool consume --help", fixture)
+        check_sections(fixture)
         for command in ("produce", "consume", "replay"):
             brief = output(f"spool {command} -h", fixture)
             assert "--pipe CMD" in option_terms(brief), brief
