@@ -120,6 +120,19 @@ def check_sections(fixture):
         assert re.findall(r"^ {6}--(\S+)", section, re.M) == names.split(), (subject, section)
 
 
+def check_other_subjects(fixture):
+    """-h ends with the subjects that it has no room for, and the options that it names exist."""
+    for command, subjects in (("", "Avro cursors totals tables files"),
+                              ("produce", "Avro Protobuf cursors --columns --record-start"),
+                              ("consume", "Avro Protobuf totals duplicates joins tables files"),
+                              ("replay", "Avro Protobuf --groups")):
+        text = output(f"spool {command} -h", fixture)
+        also = re.search(r"\n\nAlso: (.*\n(?: .*\n)?)All options: .*\n\Z", text)
+        assert also and all(subject in also[1] for subject in subjects.split()), text
+        terms = " ".join(option_terms(output(f"spool {command} --help", fixture)))
+        assert set(re.findall(r"--[a-z-]+", also[1])) <= set(re.findall(r"--[a-z-]+", terms)), text
+
+
 def main():
     with tempfile.TemporaryDirectory() as root:
         Path(root, "spool").symlink_to(Path(os.environ["SPOOL"]).resolve())
@@ -129,6 +142,7 @@ def main():
         checked = check_help("spool", fixture)
         assert {"spool serve", "spool topics trim", "spool groups copy"} <= set(checked), checked
         check_sections(fixture)
+        check_other_subjects(fixture)
         for command in ("produce", "consume", "replay"):
             brief = output(f"spool {command} -h", fixture)
             assert "--pipe CMD" in option_terms(brief), brief
