@@ -28,8 +28,7 @@ from ports import free_ports
 ROOT = Path(__file__).resolve().parents[3]
 RUNS_WITH_INPUT = {2, 3, 5, 8, 9}
 NEW_INPUT = {
-    "README.md": r"""
-        printf 'INFO\tup\nORDER\t{"customer":7,"eur":%s}\n' $RUN >>app.log""",
+    "README.md": "echo 2026-01-30 10:1${RUN}:00 GET /pay >>web.log",
     "man/spool-tutorial.7.md": """
         echo '{"user":"ana","count":1,"price":'$RUN'}' >>orders.jsonl""",
     "man/spool-pipelines.7.md": r"""
@@ -49,6 +48,7 @@ OTHER_INPUT = {
 NOT_REPEATABLE = {
     "sh tests/quickstart.sh": "builds spool",
     "mktemp -d": "prepares the shell",
+    ">broker.env": "starts and stops a broker",
     "cat >call.sh": "needs an API",
     "--resume logs.state": "is a service",
     "systemctl enable": "installs services",

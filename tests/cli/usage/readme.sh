@@ -2,7 +2,7 @@
 # The README's examples print what it shows when they are pasted in order into one bash. The README
 # also stays short, and links to every manual page.
 . "$(dirname "$0")/../common.sh"
-need bash
+need bash sqlite3
 need_librdkafka
 
 readme=$(dirname "$script")/../../../README.md
@@ -22,7 +22,7 @@ awk '
 	language == "text" { print >"shown"; next }
 	language != "sh" { exit 1 }
 ' "$readme" || fail 'the README has a block that is not bash, text or sh'
-expect_eq 3 "$(grep -c '^echo end of example' pasted)" 'examples'
+expect_eq 4 "$(grep -c '^echo end of example' pasted)" 'examples'
 ! grep -F '<!--' "$readme" || fail 'the README hides text from its reader'
 ! grep -E ' (-q|--quiet|2>)' pasted || fail 'an example hides its messages'
 
@@ -37,8 +37,7 @@ pids="$pids -$pid"
 finish "$pid" 130
 expect_status 0
 diff shown out || fail 'the examples print something else than is shown (<)'
-! grep -v "^spool: group 'billing': the time of the undo point is " err || fail 'unexpected messages'
-expect_err_has 'the time of the undo point'
+[ ! -s err ] || fail "unexpected messages: $(cat err)"
 ! kill -0 "-$pid" 2>/dev/null || fail 'the examples leave a process running'
 expect_eq build "$(ls -A tree)" 'the files in the source tree'
 
