@@ -27,9 +27,7 @@ class Progress final : public ProgressMeter {
   void update(std::int64_t bytes, std::int64_t records, const Part& part) override;
   bool enabled() const override { return enabled_; }
   void clear() override;
-  /// Before output that would share the line: clears it for a second, or for good if it is not
-  /// known when that output reaches the terminal.
-  void make_way(bool for_good);
+  void make_way(bool for_good) override;
 
  private:
   bool enabled_ = false;

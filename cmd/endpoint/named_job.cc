@@ -156,7 +156,7 @@ void end_named_job(int exit_status) {
 }
 
 JobDescription reading_job(const ConsumeOptions& options) {
-  const GroupOptions& group = options.group;
+  const JobOptions& group = options.group;
   JobDescription out{.follow = options.follow,
                      .group = group.name,
                      .sources = options.topics,

@@ -52,14 +52,6 @@ void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
   }
 }
 
-void explain_filtered_tail(std::int64_t tail, const EngineContext& engine) {
-  const RecordCounters::Totals t = engine.counters->totals();
-  if (t.filtered == 0) return;
-  console().routine(fmt::format("-n counts before the filters, which left {} of the last {}",
-                                human_count(t.read - t.filtered), human_count(t.read)),
-                    {fmt::format("for the last matches, use --last {} instead of -n", tail)});
-}
-
 std::string way_past_damage(const ConsumeOptions& options, const EngineContext& engine) {
   const bool strict = engine.counters->strict();
   if (options.skip_damaged && !strict) return {};

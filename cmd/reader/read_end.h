@@ -14,8 +14,6 @@ namespace spool {
 /// Says why no record of these partitions was delivered, if that is so.
 void explain_empty(const ConsumeOptions& options, const EngineContext& engine,
                    const RecordFilter& filter, const std::vector<const Fetcher*>& logs);
-/// After the records of -n: says so if filters have left out some of them.
-void explain_filtered_tail(std::int64_t tail, const EngineContext& engine);
 
 /// For an output whose finish() was false.
 [[nodiscard]] inline int report_unwritten(Output& output) {

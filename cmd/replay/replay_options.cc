@@ -77,7 +77,7 @@ Result<void> check_program(const Args& args, const ConsumeOptions& read) {
   if (read.group.shape.key_from && args.value("partitions") == "keep")
     return fail(Errc::kUsage,
                 "--partitions keep would spread each key of --key-from over the partitions");
-  if (!read.group.exec) return {};
+  if (!read.group.has_command()) return {};
   if (read.group.pipes_all() && args.value("partitions") == "keep" && !read.json)
     return fail(
         Errc::kUsage,
@@ -85,7 +85,7 @@ Result<void> check_program(const Args& args, const ConsumeOptions& read) {
   if ((args.has("origin-headers") || args.value("timestamps") == "keep") && !read.json &&
       !read.group.keeps_metadata())
     return fail(Errc::kUsage,
-                fmt::format("with {}, --{} requires -J", read.group.pipe ? "--pipe" : "--batch",
+                fmt::format("with {}, --{} requires -J", read.group.pipes() ? "--pipe" : "--batch",
                             args.has("origin-headers") ? "origin-headers" : "timestamps keep"));
   return {};
 }

@@ -180,7 +180,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   for (const JsonQuery& query : filter_.where())
     TRY(check_repeatable(args, query));
   if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
-  if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.engine));
+  if (options_.read.group.has_command()) TRY(prepare_program(options_.read.group, from_.engine));
   if (options_.to_cluster && !options_.backlog) {
     TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
     if (to_->result_schemas.value_schema) from_.result_schemas = to_->result_schemas;
@@ -199,8 +199,9 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   TRY(prepare_dry_run(args, from_));
   if (to_) to_->engine.dry_run = from_.engine.dry_run;
   if (options_.to_target() && !options_.backlog)
-    watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape,
-                      options_.resume ? &*options_.resume : nullptr);
+    from_.engine.notice =
+        watch_expressions("replay", args, &filter_, options_.read.group, options_.read.group.shape,
+                          options_.resume ? &*options_.resume : nullptr);
   if (options_.resume)
     options_.resume->update_advised =
         [ids = from_.schemas.ids,
@@ -359,7 +360,7 @@ Result<void> ReplayCommand::pin_ranges(const SourceTopics& ends) {
     std::int64_t surplus = skips[name];
     for (PartitionReader* r : partitions)
       r->end = r->fetcher->last_stable;
-    TimeMerge merge = merge_by_time(partitions, read, decoder);
+    TimeMerge merge(partitions, time_order(read, decoder));
     while (surplus > 0 && pending_signal() == 0) {
       TRY_ASSIGN(PartitionReader* const skipped, merge.next());
       if (skipped == nullptr) break;

@@ -55,6 +55,10 @@ class Appender {
   /// Opens the partition (made when it is ours and missing, durably), recovers what others left.
   /// Waits for the append byte. append() does it too when it was not done.
   [[nodiscard]] Result<void> open();
+  /// Makes only the empty folder of a missing partition, so that many can share one sync of the log
+  /// directory. Call on_root_synced() after that sync. Returns whether the folder is there now.
+  [[nodiscard]] bool make_folder();
+  void on_root_synced();
 
   /// Sets base offset, leader epoch and, where the topic wants it, append time of one sealed batch,
   /// and appends it. On return it is written: seen by readers, and there after a kill -9, not yet
@@ -207,6 +211,7 @@ class Appender {
   std::uint64_t turn_ = 0;  ///< of the append byte, when this knew the end for sure
   Tail tail_;
   std::optional<FileStat> parked_;  ///< of tail_.file while that is closed
+  bool is_name_synced_ = false;     ///< the next create_folder() need not sync the log directory
   bool many_segments_ = false;      ///< listing the folder is worth avoiding
   std::optional<SegmentIndexes> indexes_;
   std::optional<PartitionState> state_;

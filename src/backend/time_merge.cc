@@ -27,12 +27,10 @@ std::size_t merge_open_max(std::size_t readers) {
 
 }  // namespace
 
-TimeMerge::TimeMerge(const std::vector<PartitionReader*>& readers, Matches matches, Ties ties,
-                     Access access)
+TimeMerge::TimeMerge(const std::vector<PartitionReader*>& readers, Order order, Access access)
     : unread_(readers.begin(), readers.end()),
       access_(access),
-      matches_(std::move(matches)),
-      ties_(ties),
+      order_(std::move(order)),
       open_max_(merge_open_max(readers.size())),
       open_bytes_max_(merge_bytes(readers.size())),
       detached_bytes_(open_bytes_max_ / std::max<std::size_t>(readers.size(), 1)) {}

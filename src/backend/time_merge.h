@@ -22,11 +22,14 @@ class TimeMerge {
   using TimeOf = std::function<std::optional<TimestampMs>(const PartitionReader&)>;
   /// Which of two records with the same timestamp comes first.
   enum class Ties : std::uint8_t { kLowerPartition, kFartherFromEnd };
+  struct Order {
+    Matches matches = {};
+    Ties ties = Ties::kLowerPartition;
+    TimeOf time_of = {};  ///< If it is set, it replaces the records' timestamps.
+  };
   /// With Access::kBacklog, the readers are closed, and begin at their position() instead.
-  TimeMerge(const std::vector<PartitionReader*>& readers, Matches matches, Ties ties,
+  TimeMerge(const std::vector<PartitionReader*>& readers, Order order,
             Access access = Access::kMerged);
-
-  TimeOf time_of;  ///< If it is set before the first next(), it replaces the records' timestamps.
 
   /// The reader that stands at the next record; null at the end, or if one is awaited().
   [[nodiscard]] Result<PartitionReader*> next();
@@ -39,7 +42,7 @@ class TimeMerge {
   void remove(PartitionReader& reader);
   /// Whether that record is a match.
   [[nodiscard]] bool at_match() const {
-    return !matches_ || heads_.front().record.timestamp != kAtOnce;
+    return !order_.matches || heads_.front().record.timestamp != kAtOnce;
   }
 
  private:
@@ -63,10 +66,10 @@ class TimeMerge {
 
   [[nodiscard]] Head head_of(PartitionReader& reader) const {
     Head head{reader.time(), 0, &reader};
-    if (ties_ == Ties::kFartherFromEnd)
+    if (order_.ties == Ties::kFartherFromEnd)
       head.to_end = reader.fetcher->last_stable - head.record.offset;
-    if (time_of) head.record.timestamp = time_of(reader).value_or(kAtOnce);
-    if (matches_ && !matches_(reader)) head.record.timestamp = kAtOnce;
+    if (order_.time_of) head.record.timestamp = order_.time_of(reader).value_or(kAtOnce);
+    if (order_.matches && !order_.matches(reader)) head.record.timestamp = kAtOnce;
     return head;
   }
   [[nodiscard]] Offset start_of(const PartitionReader& reader) const {
@@ -91,8 +94,7 @@ class TimeMerge {
   PartitionReader* awaited_ = nullptr;
   const PartitionReader* last_read_ = nullptr;
   const Access access_;
-  const Matches matches_;
-  const Ties ties_;
+  const Order order_;
   const std::size_t open_max_;
   const std::size_t open_bytes_max_;
   const std::size_t detached_bytes_;  ///< for each reader

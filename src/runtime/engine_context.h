@@ -20,6 +20,7 @@ namespace client {
 class Transport;
 }
 class DryRun;
+class FieldNotice;
 class Process;
 
 struct EngineContext {
@@ -32,6 +33,8 @@ struct EngineContext {
   std::optional<std::int64_t> timeout_ms;    ///< The value of --timeout.
   std::shared_ptr<RecordCounters> counters;  ///< Copies of the context share the same counters.
   std::shared_ptr<DryRun> dry_run = {};      ///< It is null without --dry-run.
+  /// It reports the fields that no record has. It is null unless a job that stores has expressions.
+  std::shared_ptr<FieldNotice> notice = {};
   /// If set, this is called when a topic is created implicitly, as by a produce to a missing topic.
   /// The command can then tell the user where the topic is.
   std::function<void(const std::string& topic)> on_created = {};

@@ -1,6 +1,6 @@
 #pragma once
-/// The interface through which a long produce or replay reports how far it is. The code in cmd
-/// implements it as a progress line on the terminal. This base class shows nothing.
+/// The interface through which a long produce, consume or replay reports how far it is. The code in
+/// cmd implements it as a progress line on the terminal. This base class shows nothing.
 
 #include <cstdint>
 #include <optional>
@@ -25,6 +25,9 @@ class ProgressMeter {
   [[nodiscard]] virtual bool enabled() const { return false; }
   /// Erases the progress line.
   virtual void clear() {}
+  /// Clears the line before output that would share it: for a second, or for good if it is not
+  /// known when that output reaches the terminal.
+  virtual void make_way(bool /*for_good*/) {}
 };
 
 }  // namespace spool

@@ -33,13 +33,16 @@ class Cores(search.Search):
         return self.row(name, "ms", times[0] * 1e3, times[1] * 1e3, "ratio",
                         limit if len(os.sched_getaffinity(0)) > 1 else None)
 
-    def stage(self, how, source, *options, partitions=1):
-        """Measures a new job into an existing topic, whose records are then in the file "out"."""
+    def stage(self, how, source, *options, partitions=1, earlier=None):
+        """Measures a new job into a topic with the file `earlier`, or none. Its records are then in the file "out"."""
         name = os.path.basename(self.fresh("job"))
         self.seconds([self.spool, "-q", "topics", "create", name, "-p", str(partitions)])
+        if earlier:
+            self.seconds([self.spool, "-q", "produce", name, earlier, "--key-from", ".id"])
         used = how([self.spool, "consume", source, "-g", name, "--to", name, *options])
         self.seconds([self.spool, "consume", name], stdout=self.path("out"))
-        self.seconds([self.spool, "-q", "topics", "delete", name, "-y"])
+        if partitions == 1:  # many freed inodes would slow down the next creation
+            self.seconds([self.spool, "-q", "topics", "delete", name, "-y"])
         return used
 
     def first_pass(self, name):
@@ -64,15 +67,17 @@ class Cores(search.Search):
         self.same(self.path("out"), self.path("expected"))
 
     def partitions(self, name):
-        """Gives the records of 500 partitions new keys, against those of 12."""
+        """Gives the records of 500 partitions new keys, against those of 12. The first write creates a partition."""
         sales, jobs = self.sales(self.lines_count * 15 // 100), []
         for count in 500, 12:
             self.seconds([self.spool, "-q", "produce", f"in{count}", sales, "--key-from", ".id", "--partitions",
                           str(count)])
             jobs.append(partial(self.stage, self.cpu_ms, f"in{count}", "--key-from", ".user", partitions=count))
-        yield self.row(name, "ms", *self.turns(self.runs, *jobs), "ratio", 3)
+        yield self.row(f"{name}-new", "ms", *self.turns(3, *jobs), "ratio", 3)
         if os.path.getsize(self.path("out")) != os.path.getsize(sales):
             raise SystemExit("cores.py: the stage has not stored each record once")
+        earlier = self.sales(5000)
+        yield self.row(f"{name}-used", "ms", *self.turns(3, *(partial(job, earlier=earlier) for job in jobs)), "ratio", 3)
 
     def stream(self, name):
         sales = self.sales(self.lines_count * 2)

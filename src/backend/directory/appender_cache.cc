@@ -167,10 +167,20 @@ DirLocks::Operation AppenderCache::operation() {
 std::vector<Result<void>> AppenderCache::create_missing(std::span<const Writer> writers) {
   const auto begun = store_.env().locks.begin();
   if (!begun) return std::vector<Result<void>>(writers.size());  // left to the append
+  Fs& fs = store_.env().fs;
+  std::vector<bool> is_missing;
+  std::vector<Appender*> made;
+  for (const Writer& writer : writers) {
+    is_missing.push_back(!fs.stat(writer->place().dir));
+    if (is_missing.back() && writer->appender().make_folder()) made.push_back(&writer->appender());
+  }
+  if (const auto synced = made.empty() ? Result<void>() : fs.sync_dir(store_.root()); !synced)
+    return std::vector<Result<void>>(writers.size(), synced);
+  for (Appender* const appender : made)
+    appender->on_root_synced();
+  // An existing log may need recovery, which takes too much memory to run concurrently.
   return pool_.run(writers.size(), [&](std::size_t i) {
-    // An existing log may need recovery, which takes too much memory to run concurrently.
-    if (store_.env().fs.stat(writers[i]->place().dir)) return Result<void>();
-    return writers[i]->open_alone();
+    return is_missing[i] ? writers[i]->open_alone() : Result<void>();
   });
 }
 

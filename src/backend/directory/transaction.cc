@@ -192,6 +192,7 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
   TRY(files_.end(id_));
   TRY_ASSIGN(TxnRecord record, next_record());
   held_.each_lane([&](std::size_t lane) { record.partitions.insert(lanes_[lane].at); });
+  TRY(files_.create_missing(record.partitions));
   if (consumed != nullptr) {
     TRY_ASSIGN(const PartitionId offsets, consumed->offsets.partition_of(consumed->who.group));
     record.partitions.insert({std::string(kOffsetsTopic), offsets});

@@ -43,7 +43,8 @@ std::optional<std::int32_t> txn_slot_of(std::string_view id) {
 TxnFiles::TxnFiles(Store& store, bool synced)
     : store_(store), synced_(synced), log_(store), appenders_(store) {}
 
-Result<Appender*> TxnFiles::appender(const TopicPartition& at) {
+/// Returns null if the partition does not exist.
+Result<const TopicInfo*> TxnFiles::topic_of(const TopicPartition& at) {
   const auto has_partition = [&](const TopicInfo& topic) {
     return std::ranges::binary_search(topic.partitions, at.partition);
   };
@@ -54,11 +55,35 @@ Result<Appender*> TxnFiles::appender(const TopicPartition& at) {
     TRY_ASSIGN(topic, std::move(found));
     if (!has_partition(topic)) return nullptr;
   }
+  return &topic;
+}
+
+Result<Appender*> TxnFiles::appender(const TopicPartition& at) {
+  TRY_ASSIGN(const TopicInfo* const topic, topic_of(at));
+  if (topic == nullptr) return nullptr;
   for (;;) {
-    TRY_ASSIGN(const auto writer, appenders_.get(topic, at.partition));
+    TRY_ASSIGN(const auto writer, appenders_.get(*topic, at.partition));
     if (writer) return &(*unsynced_.insert(writer).first)->appender();
     TRY(sync());
   }
+}
+
+Result<void> TxnFiles::create_missing(const std::set<TopicPartition>& partitions) {
+  for (auto at = partitions.begin(); at != partitions.end();) {
+    std::vector<AppenderCache::Writer> writers;
+    for (; at != partitions.end() && writers.size() < AppenderCache::kStepMax; ++at) {
+      if (!created_.insert(*at).second) continue;
+      TRY_ASSIGN(const TopicInfo* const topic, topic_of(*at));
+      if (topic == nullptr) continue;
+      TRY_ASSIGN(auto writer, appenders_.get(*topic, at->partition));
+      if (writer) writers.push_back(std::move(writer));
+    }
+    // A single partition is created by its append.
+    if (writers.size() > 1)
+      for (const auto& made : appenders_.create_missing(writers))
+        TRY(made);
+  }
+  return {};
 }
 
 Result<void> TxnFiles::sync() {

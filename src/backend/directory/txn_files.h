@@ -51,6 +51,8 @@ class TxnFiles {
 
   /// nullptr where the topic is gone. The pointer is good until the next call.
   [[nodiscard]] Result<Appender*> appender(const TopicPartition& at);
+  /// Creates the folders that these partitions lack, several at a time.
+  [[nodiscard]] Result<void> create_missing(const std::set<TopicPartition>& partitions);
   /// All that was appended by appender() is on disk then, where it is to be `synced`.
   [[nodiscard]] Result<void> sync();
   /// Renews recovery points, and closes the partitions.
@@ -62,6 +64,9 @@ class TxnFiles {
   [[nodiscard]] Result<void> finish(const std::string& id);
 
  private:
+  [[nodiscard]] Result<const TopicInfo*> topic_of(const TopicPartition& at);
+
+  std::set<TopicPartition> created_;  ///< create_missing() has dealt with these.
   Store& store_;
   const bool synced_;
   TxnLog log_;

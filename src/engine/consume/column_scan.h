@@ -1,6 +1,6 @@
 #pragma once
-/// Finds the columns of `consume --csv '*'`. The header must name every field, so the read loop in
-/// cmd/consume calls scan_columns() for a first read of the records that it will print. A run that
+/// Finds the columns of `consume --csv '*'`. The header must name every field, so the RecordFeed
+/// calls scan_columns() for a first read of the records that it will print. A run that
 /// follows or commits has no first read, and takes the fields of its first record.
 
 #include "engine/consume/last_per_key.h"

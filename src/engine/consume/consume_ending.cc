@@ -6,7 +6,7 @@
 
 namespace spool {
 
-FinalCommit plan_final_commit(const ConsumeEnding& end, const GroupOptions& group) {
+FinalCommit plan_final_commit(const ConsumeEnding& end, const JobOptions& group) {
   const bool failed = !end.done && end.done.error().code != Errc::kCancelled;
   const bool interrupted = !failed && (end.reader_gone || end.signal != 0);
   const Extent extent = extent_at_end(end.done && end.written, interrupted);
@@ -14,7 +14,7 @@ FinalCommit plan_final_commit(const ConsumeEnding& end, const GroupOptions& grou
   return {extent, group.commits_printed() && commits_taken, interrupted};
 }
 
-ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group) {
+ConsumeExit decide_exit(const ConsumeEnding& end, const JobOptions& group) {
   if (!end.done || !end.committed) {
     const Error error = ending_error(end, group);
     const bool cancelled = end.signal != 0 && error.code == Errc::kCancelled;
@@ -33,7 +33,7 @@ ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group) {
   return end.left_group ? ConsumeExit::kNormal : ConsumeExit::kLeaveFailed;
 }
 
-Error ending_error(const ConsumeEnding& end, const GroupOptions& group) {
+Error ending_error(const ConsumeEnding& end, const JobOptions& group) {
   Error error = end.done ? end.committed.error() : end.done.error();
   if (error.code == Errc::kNoSpace && group.to && error.hints.empty())
     error.hints.emplace_back(

@@ -1,11 +1,11 @@
 #pragma once
 /// Decides how `spool consume` ends: what its final commit covers, and which of several
-/// simultaneous problems determines its exit status. Nothing here does I/O. As the loop in
-/// cmd/consume shuts down, it fills in a ConsumeEnding, calls plan_final_commit(), commits, leaves
+/// simultaneous problems determines its exit status. Nothing here does I/O. As the
+/// ConsumeLoop shuts down, it fills in a ConsumeEnding, calls plan_final_commit(), commits, leaves
 /// the group, and calls decide_exit().
 
 #include "base/reporter.h"
-#include "engine/consume/group_options.h"
+#include "engine/consume/options/job_options.h"
 
 namespace spool {
 
@@ -35,7 +35,7 @@ struct FinalCommit {
   bool interrupted = false;
 };
 /// Plans the last commit from the first four fields of `end`, and from --commit in `group`.
-[[nodiscard]] FinalCommit plan_final_commit(const ConsumeEnding& end, const GroupOptions& group);
+[[nodiscard]] FinalCommit plan_final_commit(const ConsumeEnding& end, const JobOptions& group);
 
 /// What the command must do to exit.
 enum class ConsumeExit : std::uint8_t {
@@ -60,11 +60,11 @@ enum class ConsumeExit : std::uint8_t {
 /// - EPIPE gives kBrokenPipe, unless it came from a connection to a broker.
 /// - A cancellation by a signal gives kSignal. This does not apply with --ack-fd or after a failure
 ///   of the user's program, since work may then be uncommitted.
-[[nodiscard]] ConsumeExit decide_exit(const ConsumeEnding& end, const GroupOptions& group);
+[[nodiscard]] ConsumeExit decide_exit(const ConsumeEnding& end, const JobOptions& group);
 
 /// Returns the error of `done`, or else of `committed`. One of them must have failed. With --to, a
 /// full disk gets a hint on how to continue.
-[[nodiscard]] Error ending_error(const ConsumeEnding& end, const GroupOptions& group);
+[[nodiscard]] Error ending_error(const ConsumeEnding& end, const JobOptions& group);
 /// Returns the error for a downstream process that read nothing for `stalled_ms` at the end, so
 /// that its last `unread` records are not committed.
 [[nodiscard]] Diagnostic stalled_reader(std::int64_t unread, std::int64_t stalled_ms);

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/job_pulse.h"
-#include "engine/consume/group_options.h"
+#include "engine/consume/options/job_options.h"
 
 namespace spool {
 namespace {
@@ -52,9 +52,9 @@ void FieldNotice::report() const {
     report_absent_fields(query);
 }
 
-void on_caught_up(const GroupOptions& options) {
+void on_caught_up(const EngineContext& engine) {
   job_pulse::on_caught_up();
-  if (options.notice) options.notice->report();
+  if (engine.notice) engine.notice->report();
 }
 
 }  // namespace spool

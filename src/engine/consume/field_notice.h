@@ -17,10 +17,9 @@
 #include <vector>
 
 #include "format/jq/query_watch.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
-
-struct GroupOptions;
 
 /// One object covers all expressions of a command. It is thread-safe.
 class FieldNotice {
@@ -60,6 +59,6 @@ class FieldNotice {
 /// Prints the notice in `options` if it is due, and marks the job as caught up in its health
 /// reports. A command with --follow calls this whenever it has processed all the input that it
 /// knows of.
-void on_caught_up(const GroupOptions& options);
+void on_caught_up(const EngineContext& engine);
 
 }  // namespace spool

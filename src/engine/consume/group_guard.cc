@@ -10,7 +10,7 @@
 
 namespace spool {
 
-bool GroupGuard::applies_to(const GroupOptions& options) {
+bool GroupGuard::applies_to(const JobOptions& options) {
   return options.name && !options.to && options.commit != CommitRule::kNever && !options.takes_over;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-/// Implements `consume --last-per-key`, which prints only the newest record of each key. The loop
-/// in cmd/consume reads each topic twice. scan() finds the offsets of the newest records, and
+/// Implements `consume --last-per-key`, which prints only the newest record of each key. The
+/// RecordFeed reads each topic twice. scan() finds the offsets of the newest records, and
 /// during the second read, selects() says which records to deliver.
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 /// is a few consecutive batches of one partition. It decompresses, decodes, filters and formats the
 /// records. The formatted text reaches the Sink in the order of fetching.
 ///
-/// The output is the same as if "the loop", the main read loop in cmd/consume, had read record by
+/// The output is the same as if "the loop", the main read loop of consume, had read record by
 /// record. Two cases need special handling:
 /// - A thread does not format a record that is very large, or needs a warning or shared state. The
 ///   command's own decoder and printer handle that record once all earlier ones are printed.
@@ -11,38 +11,26 @@
 ///   reads that batch itself.
 
 #include <functional>
-#include <list>
 #include <memory>
 #include <vector>
 
 #include "engine/consume/record_decoder.h"
 #include "engine/consume/sink.h"
+#include "engine/consume/source/read_turn.h"
 
 namespace spool {
-
-/// Says which partition is being read, and how much more of it. Partitions are read in turns, and a
-/// round gives each partition one turn.
-struct ReadTurn {
-  std::list<ConsumedPartition>::iterator at;  ///< The partition whose turn it is.
-  std::int64_t bytes = 0;     ///< A whole turn reads about this many bytes of batches.
-  std::int64_t left = bytes;  ///< The current turn has this many bytes left.
-
-  /// Begins the next partition's turn, and closes the current partition if it is finished.
-  /// `partitions` is the number of partitions. If that is over 32, an unfinished partition releases
-  /// its file and memory until its next turn.
-  void advance(std::size_t partitions);
-};
 
 /// The loop calls begin_round() before each round, and pays_off() after each batch that it reads
 /// itself. If pays_off() returns true, the loop calls run(). Threads exist only during run().
 class PrintPool {
  public:
+  using Turn = ReadTurn<ConsumedPartition>;
   /// run() fetches for at most this long, so that the loop can show progress, and handle rebalances
   /// and new topics.
   static constexpr std::int64_t kSliceMs = 100;
 
   /// Borrows the first three arguments. The sink must support deliver_text(). The threads call
-  /// `before_output` before each write, one at a time.
+  /// `before_output`, unless it is empty, before each write, one at a time.
   PrintPool(SinkContext& context, Sink& sink, RecordDecoder& decoder,
             std::function<void()> before_output);
   ~PrintPool();
@@ -61,7 +49,7 @@ class PrintPool {
   /// --count, at a batch that the loop must read itself, or on a signal or an error. Then moves
   /// each reader back to its first unprinted record. After an error, `turn` is at the partition
   /// that caused it. Prints nothing if the schemas cannot be copied for other threads.
-  [[nodiscard]] Result<void> run(ReadTurn& turn);
+  [[nodiscard]] Result<void> run(Turn& turn);
 
  private:
   class Worker;
@@ -83,12 +71,12 @@ class PrintPool {
   std::int64_t run_ends_ms_ = 0;
 
   // Only the thread that is fetching uses these.
-  ReadTurn turn_;
+  Turn turn_;
   Offset run_start_;              ///< The last fetched run begins at this offset.
   std::int64_t records_max_ = 0;  ///< -c would count this many if all fetched records matched.
   Result<void> read_;
   // Only the thread that is printing uses these.
-  std::optional<ReadTurn> stopped_at_;  ///< Printing has stopped early in this turn.
+  std::optional<Turn> stopped_at_;  ///< Printing has stopped early in this turn.
   Result<void> printed_;
 };
 

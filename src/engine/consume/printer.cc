@@ -27,7 +27,7 @@ Result<Printer> Printer::make(const ConsumeOptions& options, const Reporter& rep
   if (options.csv) {
     TRY_ASSIGN(p.csv_, CsvView::make(*options.csv, options.formula_guard, reporter));
     if (!options.csv_header) p.csv_->omit_header();
-    if (options.group.pipe) p.csv_->report_guard();
+    if (options.group.pipes()) p.csv_->report_guard();
   }
   p.prints_results_ = options.jq.has_value();
   return p;

@@ -10,7 +10,7 @@
 namespace spool {
 namespace {
 
-std::string how_to_move_offsets(const GroupOptions& group) {
+std::string how_to_move_offsets(const JobOptions& group) {
   if (group.offsets_from) return "to start elsewhere, change the position of --offsets-from";
   return group.offsets_file
              ? "to start elsewhere, edit or remove the file; reset-offsets moves only groups"
@@ -19,7 +19,7 @@ std::string how_to_move_offsets(const GroupOptions& group) {
 
 }  // namespace
 
-std::string offsets_holder(const GroupOptions& group) {
+std::string offsets_holder(const JobOptions& group) {
   if (group.offsets_file) return fmt::format("'{}'", *group.offsets_file);
   const auto& name = group.name ? group.name : group.peeked;
   return name ? fmt::format("group '{}'", *name) : "--offsets-from";
@@ -56,7 +56,7 @@ bool StartRule::applies_to(const TopicPartition& at) const {
 
 Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOffsets& saved,
                                 const PartitionReader& reader, const Reporter& reporter) {
-  const GroupOptions& group = options.group;
+  const JobOptions& group = options.group;
   const Fetcher& log = *reader.fetcher;
   if (!saved.contains(log.at)) {
     const Bound from = *bounds_of(options, log.at.partition).from;
@@ -81,7 +81,7 @@ Result<void> check_closed_range(const ConsumeOptions& options, const PartitionOf
 
 Result<void> check_period(const ConsumeOptions& options, const std::string& topic,
                           const JobDefinition& saved) {
-  const GroupOptions& group = options.group;
+  const JobOptions& group = options.group;
   if (saved.match({.period = options.period}).period || !options.keeps_position ||
       group.commit == CommitRule::kNever)
     return {};
@@ -111,7 +111,7 @@ Result<void> check_period(const ConsumeOptions& options, const ResumeFile& file)
               {"give each period a --resume file of its own"});
 }
 
-void report_ignored_start(const GroupOptions& group, const Reporter& reporter) {
+void report_ignored_start(const JobOptions& group, const Reporter& reporter) {
   // Whoever gives a table or folder a start probably expects a reload, so a script hears of it too.
   reporter.report({group.has_store() ? Level::kEvent : Level::kRoutine,
                    fmt::format("ignoring the start position, because {} has committed offsets",

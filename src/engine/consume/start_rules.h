@@ -19,7 +19,7 @@
 namespace spool {
 
 /// Returns what keeps the offsets, for messages: "group 'g'", or a file's name in quotes.
-[[nodiscard]] std::string offsets_holder(const GroupOptions& group);
+[[nodiscard]] std::string offsets_holder(const JobOptions& group);
 
 /// Decides where the start that the options give applies, from the offsets before the run:
 /// - In a topic without offsets, it applies to every partition. The topics that --include matches
@@ -68,6 +68,6 @@ class StartRule {
 [[nodiscard]] Result<void> check_period(const ConsumeOptions& options, const ResumeFile& file);
 
 /// Tells a user at a terminal that the run continues at its offsets, despite -o or --from.
-void report_ignored_start(const GroupOptions& group, const Reporter& reporter);
+void report_ignored_start(const JobOptions& group, const Reporter& reporter);
 
 }  // namespace spool

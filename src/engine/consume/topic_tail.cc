@@ -6,7 +6,10 @@
 #include <tuple>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "backend/signals.h"
+#include "format/human_numbers.h"
 
 namespace spool {
 namespace {
@@ -292,14 +295,22 @@ class TailSearch {
 
 }  // namespace
 
-TimeMerge merge_by_time(std::vector<PartitionReader*> readers, const ConsumeOptions& options,
-                        RecordDecoder& decoder) {
-  using Ties = TimeMerge::Ties;
-  TimeMerge::Matches matches;
+TimeMerge::Order time_order(const ConsumeOptions& options, RecordDecoder& decoder) {
+  TimeMerge::Order out;
   if (options.last)
-    matches = [&decoder](const PartitionReader& at) { return decoder.selects(at).value_or(true); };
-  return {std::move(readers), std::move(matches),
-          options.tail || options.last ? Ties::kFartherFromEnd : Ties::kLowerPartition};
+    out.matches = [&decoder](const PartitionReader& at) {
+      return decoder.selects(at).value_or(true);
+    };
+  if (options.tail || options.last) out.ties = TimeMerge::Ties::kFartherFromEnd;
+  return out;
+}
+
+void explain_filtered_tail(std::int64_t tail, const EngineContext& engine) {
+  const RecordCounters::Totals t = engine.counters->totals();
+  if (t.filtered == 0) return;
+  engine.reporter.routine(fmt::format("-n counts before the filters, which left {} of the last {}",
+                                      human_count(t.read - t.filtered), human_count(t.read)),
+                          {fmt::format("for the last matches, use --last {} instead of -n", tail)});
 }
 
 Result<SkipsByTopic> start_near_end(Consumer& consumer, ReadersByTopic readers,

@@ -16,6 +16,7 @@
 #include "backend/time_merge.h"
 #include "engine/consume/consume_options.h"
 #include "engine/consume/record_decoder.h"
+#include "runtime/engine_context.h"
 
 namespace spool {
 
@@ -24,7 +25,7 @@ using ReadersByTopic = std::map<std::string, std::vector<PartitionReader*>>;
 using SkipsByTopic = std::map<std::string, std::int64_t>;
 
 /// Moves the starts of each topic's closed readers so that their ranges cover the topic's last N
-/// matches. The caller then reads them through merge_by_time().
+/// matches. The caller then merges them in time_order().
 ///
 /// Returns how many matches the caller must skip first, since the ranges may hold too many. For
 /// N = 10 and ranges with 13 matches, the result is 3. The remaining matches are those that one
@@ -46,12 +47,14 @@ using SkipsByTopic = std::map<std::string, std::int64_t>;
 /// each reader at its last stable offset.
 void expect_short_tails(const std::vector<PartitionReader*>& readers);
 
-/// Returns a merge of the readers by timestamp, in the order that start_near_end() assumes. Borrows
+/// Returns the order by timestamp that start_near_end() assumes. Borrows
 /// `decoder`, which tells whether a record is a match.
 /// - Of two records with equal timestamps, the one in the lower partition comes first. With -n or
 ///   --last, the one that is farther from its partition's end comes first instead.
 /// - With --last, the timestamps of filtered records do not affect the order.
-[[nodiscard]] TimeMerge merge_by_time(std::vector<PartitionReader*> readers,
-                                      const ConsumeOptions& options, RecordDecoder& decoder);
+[[nodiscard]] TimeMerge::Order time_order(const ConsumeOptions& options, RecordDecoder& decoder);
+
+/// Says so if filters have left out some of the records of -n. Call it after those records.
+void explain_filtered_tail(std::int64_t tail, const EngineContext& engine);
 
 }  // namespace spool

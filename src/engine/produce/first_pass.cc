@@ -40,7 +40,7 @@ class FirstPassMessages final : public LoadObserver {
 
 bool needs_first_pass(const ProduceOptions& options) {
   return options.read_input && !options.tracks_files() && !options.producer.transactional &&
-         !options.program.exec && !options.piped &&
+         !options.program.has_command() && !options.piped &&
          options.program.bad_records.stops(RecordFault::kMalformed);
 }
 

@@ -30,7 +30,8 @@ void InputWaiter::on_read(std::string_view fresh) {
 }
 
 bool InputWaiter::wants_rest_of_pipe() {
-  if (options_.program.exec || options_.piped || options_.producer.transactional || options_.rate)
+  if (options_.program.has_command() || options_.piped || options_.producer.transactional ||
+      options_.rate)
     return false;
   return pending_signal() != 0 && input_.is_pipe() && !downstream_.failed();
 }

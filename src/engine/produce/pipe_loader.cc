@@ -7,7 +7,7 @@ namespace spool {
 PipeLoader::PipeLoader(const Parts& parts, ProgramLoadSink& command)
     : RecordLoader(parts),
       command_(command),
-      gets_all_(!options_.program.batched &&
+      gets_all_(!options_.program.batches() &&
                 (options_.tracks_files() ? options_.settle_ms.has_value() : !options_.live_pipe)) {
   // The pattern was checked with the options.
   if (options_.pipes_records)
@@ -34,7 +34,7 @@ std::optional<LineSpan> PipeLoader::feed_joined(std::string_view text, bool eof)
   }
   const LineSpan lines = std::exchange(joined_, {});
   text = text.substr(0, lines.count > 0 ? lines.bytes : text.find('\n') + 1);
-  if (lines.count < 2 || !options_.program.batched) return command_.send_lines(text, most, now_);
+  if (lines.count < 2 || !options_.program.batches()) return command_.send_lines(text, most, now_);
   return command_.send_joined(text, lines.count, now_);
 }
 
@@ -101,7 +101,7 @@ Result<bool> PipeLoader::parse_records(std::string_view text, bool eof, ParsePro
 
 bool PipeLoader::end_run(const Result<void>& read, std::string& dialect) {
   if (!std::exchange(run_has_text_, false)) return true;
-  if (!read && !options_.program.batched) command_.program().abandon(read.error());
+  if (!read && !options_.program.batches()) command_.program().abandon(read.error());
   command_.program().end_run(options_.framing.mode == FramingOptions::Mode::kCsv);
   dialect = command_.file().dialect;
   waiter_.on_input();

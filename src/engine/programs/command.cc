@@ -98,7 +98,7 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-std::vector<std::string> command_words(const GroupOptions& options,
+std::vector<std::string> command_words(const JobOptions& options,
                                        const std::optional<ShellCommand>& shell) {
   const std::string trap = options.grace_ms ? "trap '' INT; " : "";
   if (shell) return shell->words(trap);
@@ -113,12 +113,12 @@ constexpr const char* kStdinHint =
 
 /// Returns whether the command has a `{}` that is neither part of a script nor meant for another
 /// program.
-bool has_xargs_placeholder(const GroupOptions& options) {
+bool has_xargs_placeholder(const JobOptions& options) {
   std::vector<std::string> words = options.run;
   if (words.empty()) {
     char quote = '\0';
     words.emplace_back();
-    for (const char c : *options.exec) {
+    for (const char c : options.command) {
       if (quote == '\0' && std::string_view(" \t\n|;&").find(c) != std::string_view::npos) {
         words.emplace_back();
         continue;
@@ -144,13 +144,13 @@ bool has_xargs_placeholder(const GroupOptions& options) {
 
 }  // namespace
 
-Result<void> prepare_program(const GroupOptions& options, const EngineContext& engine) {
+Result<void> prepare_program(const JobOptions& options, const EngineContext& engine) {
   if (options.grace_ms) set_signal_grace(*options.grace_ms);
   std::signal(SIGPIPE, SIG_IGN);
   if (has_xargs_placeholder(options))
     engine.reporter.advice("spool does not replace {} as xargs does", {kStdinHint});
   if (!options.run.empty() || engine.make_process) return {};
-  const std::string& command = *options.exec;
+  const std::string& command = options.command;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
     return fail(Errc::kUsage, fmt::format("{} needs a command, but it is empty", options.flag()));
   if (!has_bash())
@@ -170,8 +170,8 @@ Result<void> prepare_program(const GroupOptions& options, const EngineContext& e
   return {};
 }
 
-Level level_of_unread_input(const GroupOptions& options) {
-  const std::string& command = options.run.empty() ? *options.exec : options.run.front();
+Level level_of_unread_input(const JobOptions& options) {
+  const std::string& command = options.run.empty() ? options.command : options.run.front();
   return first_program(command) == "head" ? Level::kRoutine : Level::kWarning;
 }
 
@@ -179,7 +179,7 @@ std::unique_ptr<Process> CommandLauncher::make() {
   return engine_.make_process ? engine_.make_process() : std::make_unique<Command>(*this);
 }
 
-CommandLauncher::CommandLauncher(const GroupOptions& options, const EngineContext& engine,
+CommandLauncher::CommandLauncher(const JobOptions& options, const EngineContext& engine,
                                  std::string scratch_dir)
     : options_(options),
       engine_(engine),
@@ -187,7 +187,7 @@ CommandLauncher::CommandLauncher(const GroupOptions& options, const EngineContex
       scratch_dir_(::access(scratch_dir.c_str(), W_OK) == 0
                        ? std::move(scratch_dir)
                        : environment("TMPDIR").value_or("/tmp")) {
-  if (options.run.empty()) shell_.emplace(*options.exec, options.pipe, spare_descriptor());
+  if (options.run.empty()) shell_.emplace(options.command, options.pipes(), spare_descriptor());
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)
@@ -264,7 +264,7 @@ Result<std::size_t> Command::write_ahead(std::string_view input) {
 }
 
 Result<void> Command::start(Output output, const JobVariables& variables) {
-  const GroupOptions& options = launcher_.options_;
+  const JobOptions& options = launcher_.options_;
   if (!launcher_.guard_) TRY(launcher_.canary_.start());
   if (!launcher_.guard_)
     if (const auto guarded = launcher_.guard_.emplace().start(); !guarded)
@@ -438,7 +438,7 @@ void Command::relay_errors() {
 /// waits for as long as a shell's pipe would.
 bool Command::awaits_late_output() {
   if (status_ != 0 || output_fd_ < 0 || terminated_ || launcher_.leaves_daemons_) return false;
-  if (launcher_.options_.pipe) {
+  if (launcher_.options_.pipes()) {
     if (!waiting_) waiting_.emplace("the command's background processes to close its output");
     if (!signal_overdue()) return true;
     interrupted_ = true;
@@ -488,7 +488,7 @@ const std::optional<CommandEnd>& Command::poll() {
     if (awaits_late_output()) return end_;
     if (!capture_status_ || status_) close_fd(output_fd_);
   }
-  if (output_ == Output::kPipe && launcher_.options_.pipe && awaits_late_output()) return end_;
+  if (output_ == Output::kPipe && launcher_.options_.pipes() && awaits_late_output()) return end_;
   if (!status_ && signal_overdue()) {
     interrupted_ = true;
     terminate();
@@ -518,7 +518,7 @@ void Command::prepare_wait(WaitSet& wait, bool writes, bool reads) const {
   wait.add(errors_fd_);
   const std::size_t moved = std::exchange(moved_bytes_, 0);
   const bool trickles = moved > 0 && moved < kTrickleBytes;
-  if (launcher_.options_.pipe && is_wide_ && !status_ && trickles)
+  if (launcher_.options_.pipes() && is_wide_ && !status_ && trickles)
     return wait.at_most(kTrickleRestMs);
   if (reads || output_ == Output::kCaptured) wait.add(output_fd_);
   if (writes) wait.fds.push_back({input_fd_, POLLOUT, 0});

@@ -15,7 +15,7 @@
 
 #include "backend/signals.h"
 #include "base/long_wait.h"
-#include "engine/consume/group_options.h"
+#include "engine/consume/options/job_options.h"
 #include "engine/programs/process.h"
 #include "engine/programs/shell/shell_command.h"
 #include "io/unique_fd.h"
@@ -30,8 +30,7 @@ class CommandLauncher {
   /// Borrows the options and the engine context. The command in `options` is analysed here, and
   /// must not change later. Long output is buffered in `scratch_dir`. If that is not writable,
   /// $TMPDIR or /tmp takes its place.
-  CommandLauncher(const GroupOptions& options, const EngineContext& engine,
-                  std::string scratch_dir);
+  CommandLauncher(const JobOptions& options, const EngineContext& engine, std::string scratch_dir);
   ~CommandLauncher();
   CommandLauncher(const CommandLauncher&) = delete;
   CommandLauncher& operator=(const CommandLauncher&) = delete;
@@ -53,7 +52,7 @@ class CommandLauncher {
   /// Returns an empty block for captured output, or nullopt once the runs hold 4 MiB of them.
   [[nodiscard]] std::optional<Buffer> lend_block();
 
-  const GroupOptions& options_;
+  const JobOptions& options_;
   const EngineContext& engine_;
   const std::string scratch_dir_;
   std::optional<ShellCommand> shell_;  ///< It is unset with --run.
@@ -75,12 +74,11 @@ class CommandLauncher {
 /// `{}` or `$1`. It also makes spool ignore SIGPIPE, and applies --grace (the time that running
 /// commands get after a signal). Fails with Errc::kUsage for an empty command or a shell syntax
 /// error, and with Errc::kIo if bash is missing.
-[[nodiscard]] Result<void> prepare_program(const GroupOptions& options,
-                                           const EngineContext& engine);
+[[nodiscard]] Result<void> prepare_program(const JobOptions& options, const EngineContext& engine);
 
 /// Returns the level at which to report input that the command has left unread: a warning, unless
 /// the command begins with head(1), which is meant to stop early.
-[[nodiscard]] Level level_of_unread_input(const GroupOptions& options);
+[[nodiscard]] Level level_of_unread_input(const JobOptions& options);
 
 /// Manages one run of the command. When it is stopped, all its processes are signalled, and the run
 /// ends only once they are gone.

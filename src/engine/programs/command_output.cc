@@ -74,7 +74,7 @@ Result<void> CommandOutput::parse(Buffer& text, bool eof) {
     header_.clear();
   }
   // A broker's refusal of a block could not be traced to the one record of a command.
-  const bool in_blocks = rules_.options.pipe || rules_.options.batch > 1;
+  const bool in_blocks = rules_.options.pipes() || rules_.options.batch > 1;
   for (ParsedRecord record;;) {
     if (in_blocks && !mid_record_ && framer_->at_record()) {
       TRY_ASSIGN(const LineSpan lines, records_.add_lines(rest, INT64_MAX, origin_, pass_));

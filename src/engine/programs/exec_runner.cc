@@ -139,7 +139,7 @@ class ExecRunner final : public Runner {
   Result<void> add_output(int id, Job& job, Pass pass);
 
   RunnerContext& context_;
-  const GroupOptions& options_;
+  const JobOptions& options_;
   CommandLauncher launcher_;
   ResultTransaction results_;
   ReaderWatch reader_;
@@ -306,7 +306,7 @@ void ExecRunner::find_runnable(int id, PartitionJobs& partition,
   const bool revoked = !finishing_ && p.revoking;
   const bool ended = finishing_ || p.finished;
   // What --pipe prints must not depend on when its input pauses.
-  const bool may_end_at_pause = !options_.pipe || context_.rules.follows;
+  const bool may_end_at_pause = !options_.pipes() || context_.rules.follows;
   const bool blocks_input = context_.input.needs_commit() && partition.jobs.size() == 1;
   const bool pauses = p.caught_up && (may_end_at_pause || blocks_input);
   partition.revoked_ms = revoked ? std::optional(partition.revoked_ms.value_or(now)) : std::nullopt;
@@ -327,7 +327,7 @@ void ExecRunner::find_runnable(int id, PartitionJobs& partition,
 }
 
 Result<void> ExecRunner::start(PartitionJobs& partition, Job& job) {
-  const bool captured = options_.to || options_.pipe || options_.jobs > 1;
+  const bool captured = options_.to || options_.pipes() || options_.jobs > 1;
   job.command = launcher_.make();
   if (options_.to) job.command->line_limit = line_limit_of(context_.rules.framing);
   const bool whole = options_.commits_each || external_offsets_;
@@ -340,7 +340,7 @@ Result<void> ExecRunner::start(PartitionJobs& partition, Job& job) {
   if (context_.rules.on_start) context_.rules.on_start(job.first());
   TRY(job.command->start(captured ? Command::Output::kCaptured : Command::Output::kInherited,
                          variables));
-  if (options_.pipe && job.input().size() > kNarrowPipeBytes) job.command->widen_pipes();
+  if (options_.pipes() && job.input().size() > kNarrowPipeBytes) job.command->widen_pipes();
   ++running_;
   if (options_.rate) {
     // Waits are in whole milliseconds, so up to 2 ms of lateness are made up for.
@@ -422,14 +422,14 @@ Result<void> ExecRunner::check_input_was_read(Job& job) {
   const std::string what =
       fmt::format("{}: the command read only {} of the {} records of its batch",
                   context_.place(job.at, job.first()), read, count);
-  if (read > 0 && exactly && !options_.pipe) {
+  if (read > 0 && exactly && !options_.pipes()) {
     job.limit(read);
     if (!std::exchange(warned_of_unread_, true))
       context_.reporter().report(
           {level_of_unread_input(options_), what + "; the others go to the next command"});
     return {};
   }
-  if (options_.pipe || (count > 1 && (read + 1 < count || exactly)))
+  if (options_.pipes() || (count > 1 && (read + 1 < count || exactly)))
     TRY(context_.skip_unread(what, job.at, job.first()));
   return {};
 }
@@ -449,7 +449,7 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
                                                         context_.place(job.at, job.first()), why));
       return {};
     case Action::kRunFirstHalf:
-      job.failure_unexplained = job.failure_unexplained || (options_.pipe && !end.timed_out);
+      job.failure_unexplained = job.failure_unexplained || (options_.pipes() && !end.timed_out);
       if (end.timed_out)
         context_.reporter().event(fmt::format("{}: {}; running its batch again in halves",
                                               context_.place(job.at, job.first()), why));
@@ -510,10 +510,10 @@ Result<void> ExecRunner::poll_command(int id, PartitionJobs& partition, Job& job
   if (outcome != Outcome::kDone) {
     count_failure(job);
     const bool discards =
-        options_.to || (options_.pipe && (options_.may_retry() || options_.dead_letter));
+        options_.to || (options_.pipes() && (options_.may_retry() || options_.dead_letter));
     const auto printed = discards
                              ? Result<void>()
-                             : print_captured_output(command, context_.rules.raw, options_.pipe);
+                             : print_captured_output(command, context_.rules.raw, options_.pipes());
     TRY(on_failure(job, outcome, *end, {}));
     return printed;
   }

@@ -36,18 +36,18 @@ Result<PartitionOffsets> parse_external_offsets(std::string_view text) {
 }
 
 /// Returns the options with the command of --offsets-from in place of the user's program.
-GroupOptions with_offsets_command(GroupOptions options) {
-  options.exec = options.offsets_from;
+JobOptions with_offsets_command(JobOptions options) {
+  options.kind = options.batches() ? ProgramOptions::Kind::kBatches : ProgramOptions::Kind::kEach;
+  options.command = *options.offsets_from;
   options.run.clear();
   // A job with --run must also work without bash.
-  if (!has_bash()) options.run = {"sh", "-c", options.exec.value_or("")};
-  options.pipe = false;
+  if (!has_bash()) options.run = {"sh", "-c", options.command};
   return options;
 }
 
 }  // namespace
 
-ExternalOffsets::ExternalOffsets(const GroupOptions& options, const EngineContext& engine,
+ExternalOffsets::ExternalOffsets(const JobOptions& options, const EngineContext& engine,
                                  std::string scratch_dir)
     : options_(with_offsets_command(options)),
       reporter_(engine.reporter),

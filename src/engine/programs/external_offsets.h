@@ -15,8 +15,7 @@ namespace spool {
 /// It borrows the engine context, and is not thread-safe.
 class ExternalOffsets {
  public:
-  ExternalOffsets(const GroupOptions& options, const EngineContext& engine,
-                  std::string scratch_dir);
+  ExternalOffsets(const JobOptions& options, const EngineContext& engine, std::string scratch_dir);
 
   /// Runs the command, waits for its end, and returns the next offset of each partition that it has
   /// printed as a line `TOPIC PARTITION OFFSET`. --exec-timeout applies, but --retries does not.
@@ -28,7 +27,7 @@ class ExternalOffsets {
   [[nodiscard]] Result<std::optional<PartitionOffsets>> ask();
 
  private:
-  GroupOptions options_;  ///< This is a copy in which `exec` is the command of --offsets-from.
+  JobOptions options_;  ///< This is a copy in which `exec` is the command of --offsets-from.
   const Reporter reporter_;
   CommandLauncher launcher_;
   Attempts attempts_;

@@ -23,7 +23,7 @@ std::uint64_t last_line_checksum(std::string_view text, char delimiter) {
 
 std::uint64_t InputQueue::checksum_of(const RecordView& record, const InputSource& source) const {
   if (!source.file) return source_checksum(record);
-  if (!rules_.options.pipe) return record_checksum(record.key, record.value);
+  if (!rules_.options.pipes()) return record_checksum(record.key, record.value);
   // The positions of --pipe count lines, even if --record-start joins them.
   return last_line_checksum(record.value->substr(record.value->rfind('\n') + 1), '\n');
 }
@@ -230,8 +230,8 @@ bool InputQueue::deliver_merged(Runner& runner) {
 }
 
 bool InputQueue::deliver(Runner& runner, bool expects_more) {
-  const bool merges =
-      partitions.size() > 1 && (!rules_.options.exec || feeds_command_by_time(rules_.options));
+  const bool merges = partitions.size() > 1 &&
+                      (!rules_.options.has_command() || feeds_command_by_time(rules_.options));
   if (merges && !deliver_merged(runner)) return false;
   for (int id = 0; id < std::ssize(partitions); ++id) {
     Partition& p = (*this)[id];

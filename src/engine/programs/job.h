@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/consume/group_options.h"
+#include "engine/consume/options/job_options.h"
 #include "engine/programs/outcome.h"
 #include "engine/programs/record_copy.h"
 #include "engine/programs/result_builder.h"
@@ -33,7 +33,7 @@ class ExecJob {
 
  public:
   /// Makes an empty job. `options` must outlive it.
-  ExecJob(const GroupOptions& options, TopicPartition partition)
+  ExecJob(const JobOptions& options, TopicPartition partition)
       : at(std::move(partition)), options_(options) {}
 
   const TopicPartition at;
@@ -120,7 +120,7 @@ class ExecJob {
     return splits_.empty() ? entries_.size() : splits_.back();
   }
 
-  const GroupOptions& options_;
+  const JobOptions& options_;
   std::string input_;  ///< It holds the text of all records.
   std::vector<Entry> entries_;
   std::vector<RecordCopy> originals_;  ///< It has one for each entry, or is empty; see original().

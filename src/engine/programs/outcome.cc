@@ -25,7 +25,7 @@ bool cannot_run(const CommandEnd& end) {
 
 }  // namespace
 
-Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping) {
+Outcome outcome_of(const CommandEnd& end, const ProgramOptions& options, bool stopping) {
   if (end.interrupted) return Outcome::kInterrupted;
   if (end.status == 0) return Outcome::kDone;
   if (stopping) return Outcome::kInterrupted;
@@ -34,11 +34,11 @@ Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stop
   return cannot_run(end) ? Outcome::kBrokenWorker : Outcome::kBadRecord;
 }
 
-Backoff retry_backoff(const GroupOptions& options) {
+Backoff retry_backoff(const ProgramOptions& options) {
   return {options.retry_delay_ms, options.retry_delay_ms << kRetryDoublingsMax};
 }
 
-Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
+Attempts::Action Attempts::count(Outcome outcome, const ProgramOptions& options) {
   CHECK(outcome != Outcome::kDone);
   if (outcome == Outcome::kTryLater) {
     ++waits;
@@ -51,7 +51,7 @@ Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
                                                                  : Action::kStop;
 }
 
-std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) const {
+std::int64_t Attempts::delay_ms(Outcome outcome, const ProgramOptions& options) const {
   const bool later = outcome == Outcome::kTryLater;
   const std::int64_t full = retry_backoff(options).after((later ? waits : failures) - 1);
   if (!later) return full;
@@ -66,7 +66,7 @@ void RetryWatch::on_failure(Attempts& attempts, std::string text, std::int64_t n
   check(attempts, now_ms);
 }
 
-std::int64_t RetryWatch::plan(Attempts& attempts, Outcome outcome, const GroupOptions& options,
+std::int64_t RetryWatch::plan(Attempts& attempts, Outcome outcome, const ProgramOptions& options,
                               std::string text) {
   const std::int64_t delay_ms = attempts.delay_ms(outcome, options);
   reporter_.event(fmt::format("{}; retrying in {} ms", text, delay_ms));
@@ -84,7 +84,7 @@ void RetryWatch::check(Attempts& attempts, std::int64_t now_ms) {
       fmt::format("{}; still retrying after {} seconds", attempts.last_failure, kStalledMs / 1000));
 }
 
-std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
+std::string describe_failure(const CommandEnd& end, const ProgramOptions& options,
                              std::int64_t attempt, bool stdout_closed) {
   if (end.interrupted)
     return fmt::format("the command was interrupted, and exited with status {}", end.status);

@@ -11,7 +11,7 @@
 #include "base/backoff.h"
 #include "base/job_fault.h"
 #include "base/reporter.h"
-#include "engine/consume/group_options.h"
+#include "engine/consume/options/program_options.h"
 #include "engine/programs/process.h"
 
 namespace spool {
@@ -29,10 +29,11 @@ enum class Outcome : std::uint8_t {
 /// closed. An interrupted command is kInterrupted even with status 0, and so is any failure while
 /// `stopping`. For other failures, --retry-on takes priority over --reject-on, and both take
 /// priority over the meaning of 126 and 127.
-[[nodiscard]] Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping);
+[[nodiscard]] Outcome outcome_of(const CommandEnd& end, const ProgramOptions& options,
+                                 bool stopping);
 
 /// Returns the pauses before retries, which start at --retry-delay and double up to 32 times that.
-[[nodiscard]] Backoff retry_backoff(const GroupOptions& options);
+[[nodiscard]] Backoff retry_backoff(const ProgramOptions& options);
 
 /// Counts the failed runs of one record, or of one batch.
 struct Attempts {
@@ -48,10 +49,10 @@ struct Attempts {
   /// - kBadRecord is retried up to --retries times, and then treated like kRejected.
   /// - kRejected gives kDeadLetter with --dead-letter, and kStop without.
   /// - Any other outcome gives kStop.
-  [[nodiscard]] Action count(Outcome outcome, const GroupOptions& options);
+  [[nodiscard]] Action count(Outcome outcome, const ProgramOptions& options);
   /// Returns the pause before the retry, once count() has counted that outcome. For kTryLater, up
   /// to half of it is taken off at random.
-  [[nodiscard]] std::int64_t delay_ms(Outcome outcome, const GroupOptions& options) const;
+  [[nodiscard]] std::int64_t delay_ms(Outcome outcome, const ProgramOptions& options) const;
 };
 
 /// Announces retries, and warns once of a record that has been retried for 30 seconds (kStalledMs).
@@ -66,8 +67,8 @@ class RetryWatch {
   void on_failure(Attempts& attempts, std::string text, std::int64_t now_ms);
   /// Announces a retry, calls on_failure(), and returns the delay before the retry. Call it when
   /// Attempts::count() has returned kRetry. `text` says where and why the run has failed.
-  [[nodiscard]] std::int64_t plan(Attempts& attempts, Outcome outcome, const GroupOptions& options,
-                                  std::string text);
+  [[nodiscard]] std::int64_t plan(Attempts& attempts, Outcome outcome,
+                                  const ProgramOptions& options, std::string text);
   /// Gives the warning if it is due. The runner calls it while a record waits for its next attempt.
   void check(Attempts& attempts, std::int64_t now_ms);
 
@@ -96,7 +97,7 @@ struct Failure {
 /// Returns a text such as "the command exited with status 1 (attempt 2 of 3)". `attempt` counts
 /// from 1, and 0 leaves it out. `stdout_closed` adds that spool's standard output is closed, as the
 /// likely cause.
-[[nodiscard]] std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
+[[nodiscard]] std::string describe_failure(const CommandEnd& end, const ProgramOptions& options,
                                            std::int64_t attempt, bool stdout_closed);
 /// Returns how long to wait before dead-lettering the record: 250 ms if SIGINT, SIGTERM or SIGHUP
 /// has ended the command, and otherwise 0. A supervisor may signal the command a little earlier

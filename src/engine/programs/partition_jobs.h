@@ -35,7 +35,7 @@ struct QueuedJob : ExecJob {
     kDone,    ///< It has succeeded or has a `failure`, and waits for the earlier jobs.
     kFailed,  ///< It has failed for good, which ends the spool command.
   };
-  QueuedJob(const GroupOptions& options, TopicPartition partition, std::int64_t number)
+  QueuedJob(const JobOptions& options, TopicPartition partition, std::int64_t number)
       : ExecJob(options, std::move(partition)), serial(number) {}
 
   /// Enters the stage `next`, and sets `due_ms` to that delay from now.
@@ -99,7 +99,7 @@ class PartitionJobs {
   bool reported_slow_front = false;  ///< The user has heard that the first job holds up the commit.
 
   /// Appends an empty job. Serials must ascend.
-  QueuedJob& add(const GroupOptions& options, const TopicPartition& at, std::int64_t serial) {
+  QueuedJob& add(const JobOptions& options, const TopicPartition& at, std::int64_t serial) {
     QueuedJob& job = jobs.emplace_back(options, at, serial);
     unblocked.emplace(serial, &job);
     return job;

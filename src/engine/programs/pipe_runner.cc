@@ -130,7 +130,7 @@ class PipeRunner final : public Runner {
 
   RunnerContext& context_;
   const RunnerOptions& rules_;
-  const GroupOptions& options_;
+  const JobOptions& options_;
   CommandLauncher launcher_;
   ResultTransaction results_;
   ReaderWatch reader_;

@@ -30,7 +30,7 @@ Result<bool> PoisonPillDetector::commit_metadata(int id, Offset offset,
 }
 
 Result<bool> PoisonPillDetector::enter(int id, const TopicPartition& at) {
-  const GroupOptions& options = context_.rules.options;
+  const JobOptions& options = context_.rules.options;
   if (!options.dead_letter || partitions_.contains(id)) return true;
   TRY_ASSIGN(const auto metadata, context_.output.committed_metadata(id));
   if (!metadata) return false;

@@ -14,16 +14,16 @@ constexpr std::size_t kBlocksPerWindow = 8;
 
 }  // namespace
 
-ProgramDriver::ProgramDriver(Producer& target, const GroupOptions& options, Backend& backend,
+ProgramDriver::ProgramDriver(Producer& target, const JobOptions& options, Backend& backend,
                              const EngineContext& engine, ResultRefusal& refusal)
     : target_(target),
       rules_{options},
       queue_(*engine.counters, rules_),
-      output_(target, queue_, backend, options.pipe, engine, refusal),
+      output_(target, queue_, backend, options.pipes(), engine, refusal),
       context_{rules_, engine, queue_, output_, backend.scratch_dir()} {}
 
 Result<std::unique_ptr<ProgramDriver>> ProgramDriver::open(Producer& target,
-                                                           const GroupOptions& options,
+                                                           const JobOptions& options,
                                                            Backend& backend,
                                                            const EngineContext& engine,
                                                            ResultRefusal& refusal) {
@@ -59,8 +59,8 @@ Result<void> ProgramDriver::start(Job job) {
 /// because its input may be a pipe, which cannot be read again.
 bool ProgramDriver::is_interrupted() const {
   if (pending_signal() == 0) return false;
-  return rules_.options.exec || target_.resume_file() != nullptr || target_.is_transactional() ||
-         signal_overdue();
+  return rules_.options.has_command() || target_.resume_file() != nullptr ||
+         target_.is_transactional() || signal_overdue();
 }
 
 /// Gives the runner the records that it accepts, and polls it. It does not wait for the program.
@@ -89,7 +89,7 @@ void ProgramDriver::stop() {
     return !r && r.error().code == Errc::kCancelled;
   };
   // If several parallel jobs have failed, finish() names the one at which the results end.
-  const bool parallel = rules_.options.jobs > 1 && !rules_.options.stream;
+  const bool parallel = rules_.options.jobs > 1 && !rules_.options.streams();
   if (program_status_ || (parallel && cancelled(program_status_) && cancelled(finished)))
     program_status_ = finished;
   const auto failed = std::exchange(context_.failed_record, std::nullopt);
@@ -109,8 +109,8 @@ void ProgramDriver::recover() {
   if (!on_failed_file || !program_failed() || pending_signal() != 0) return;
   const auto file = queue_.first_uncommitted_file();
   if (!file || (failure().code != Errc::kCancelled && !is_bad_record(failure()))) return;
-  const GroupOptions& options = rules_.options;
-  const bool mixes_files = options.stream || (options.batch > 1 && !options.pipe);
+  const JobOptions& options = rules_.options;
+  const bool mixes_files = options.streams() || (options.batch > 1 && !options.pipes());
   if (mixes_files && queue_.separate_files()) {
     context_.reporter().event(
         "the command has failed on the records of several files; trying each file alone");
@@ -252,7 +252,7 @@ std::optional<LineSpan> ProgramDriver::add_lines(std::string_view text, std::siz
 }
 
 bool ProgramDriver::add_unended(std::string_view text, bool goes_on, const InputSource& source) {
-  CHECK(goes_on ? bypasses_queue() : rules_.options.pipe);
+  CHECK(goes_on ? bypasses_queue() : rules_.options.pipes());
   return add_block(text, goes_on ? 0 : 1, SystemClock().now(), source);
 }
 

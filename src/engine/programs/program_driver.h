@@ -29,7 +29,7 @@ class ProgramDriver final : public Downstream {
   /// are opened. It copies `options` and borrows the rest. `refusal` passes what is known of a
   /// refused result from one attempt to the next.
   [[nodiscard]] static Result<std::unique_ptr<ProgramDriver>> open(Producer& target,
-                                                                   const GroupOptions& options,
+                                                                   const JobOptions& options,
                                                                    Backend& backend,
                                                                    const EngineContext& engine,
                                                                    ResultRefusal& refusal);
@@ -158,7 +158,7 @@ class ProgramDriver final : public Downstream {
     kSaved,    ///< finish() has tried to save the last checkpoint.
   };
 
-  ProgramDriver(Producer& target, const GroupOptions& options, Backend& backend,
+  ProgramDriver(Producer& target, const JobOptions& options, Backend& backend,
                 const EngineContext& engine, ResultRefusal& refusal);
   [[nodiscard]] const Result<void>& status() const {
     return output_.status() ? program_status_ : output_.status();

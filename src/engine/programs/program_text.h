@@ -15,7 +15,7 @@ class ProgramText {
  public:
   ProgramText(const Printer& printer, const ConsumeOptions& options)
       : printer_(printer),
-        has_command_(options.group.exec.has_value()),
+        has_command_(options.group.has_command()),
         delimiter_(options.delimiter),
         is_value_(!has_command_ || (printer.value_as_it_stands() && !options.key_delimiter)),
         awaits_heading_(options.csv && printer.heading().empty()) {}

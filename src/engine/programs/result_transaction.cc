@@ -122,7 +122,7 @@ Result<void> ResultTransaction::add_dead_letter(const Failed& failed) {
   auto added = dead_letters_.add(topic, failed.record.view(headers),
                                  {.place = place,
                                   .failure = failed.failure,
-                                  .has_program = options_.exec.has_value(),
+                                  .has_program = options_.has_command(),
                                   .group = options_.name ? options_.name : options_.peeked},
                                  {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
                                  [&](PartitionId partition, ProducerRecord& record) {
@@ -198,7 +198,7 @@ void ResultTransaction::on_commit(std::int64_t took_ms) {
   if (suspects_ <= 0) bisect_limit_.reset();
   RecordCounters& counters = context_.counters();
   // What a command prints by itself is not seen, so each of its records counts as a result.
-  const bool sees_results = options_.to || options_.stream;
+  const bool sees_results = options_.to || options_.streams();
   counters.give_back(staged_records_ - count_processed());
   if (options_.has_program())
     counters.process(count_processed(), sees_results ? records.added.results : staged_records_);
@@ -216,7 +216,7 @@ void ResultTransaction::on_commit(std::int64_t took_ms) {
 void ResultTransaction::warn_if_no_results() {
   const RecordCounters::Totals t = context_.counters().totals();
   const auto& to = options_.to;
-  const bool stores_exec_output = to && options_.exec && !options_.pipe;
+  const bool stores_exec_output = to && options_.has_command() && !options_.pipes();
   const bool printed_nothing = t.processed > 0 && t.written == 0;
   if (!stores_exec_output || !printed_nothing || std::exchange(warned_of_no_results_, true)) return;
   context_.reporter().advice(

@@ -27,8 +27,9 @@ Result<void> ProgramSink::start(Backend& target) {
          {.topic = s.target, .copies = copies, .spreads = false, .source = s.retention}});
     options.group.other_outputs.insert(*(options.group.to = s.target->name()));
   }
-  TRY(open_result_encoder(options_.result_schemas, options.json, engine_.reporter, options.group));
-  job.rules = runner_options_for_topics(options, engine_);
+  TRY_ASSIGN(auto encoder, open_result_encoder(options_.result_schemas, options.json, options.group,
+                                               engine_.reporter));
+  job.rules = runner_options_for_topics(options, engine_, std::move(encoder));
   job.rules.rerun_repeats = !options_.resume;
   job.rules.options.other_outputs.clear();  // A result cannot choose among the targets.
   if (copied_ids_ != nullptr)

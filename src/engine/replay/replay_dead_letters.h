@@ -24,7 +24,7 @@ inline constexpr const char* kRefusalHint = "--dead-letter TOPIC sets such recor
 class ReplayDeadLetters {
  public:
   ReplayDeadLetters(ReplayCheckpoints& checkpoints, ReplayTally& tally, Restarts& restarts,
-                    const GroupOptions& options, RecordCounters& counters)
+                    const JobOptions& options, RecordCounters& counters)
       : checkpoints_(checkpoints),
         file_(checkpoints.downstream().resume_file()),
         stored_(tally.stored_dead_letters),
@@ -76,7 +76,7 @@ class ReplayDeadLetters {
   /// This refers to ReplayTally::stored_dead_letters.
   std::set<ReplayTally::RecordId>& stored_;
   Restarts& restarts_;
-  const GroupOptions& options_;
+  const JobOptions& options_;
   RecordCounters& counters_;
   std::unique_ptr<Producer> producer_;
   TopicProducer* topic_ = nullptr;

@@ -4,9 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/time_merge.h"
 #include "base/human_time.h"
-#include "engine/consume/compaction_race_check.h"
 #include "engine/consume/read_range.h"
 #include "engine/consume/topic_tail.h"
 
@@ -134,52 +132,34 @@ Result<ReplayLoop::Flow> ReplayLoop::handle(ReplaySource& source) {
   return ++records_since_poll_ < kRecordsPerPoll ? Flow::kOn : end_block();
 }
 
-/// Returns the reader at the next record, one partition after the other, or null at the end.
-Result<PartitionReader*> ReplayLoop::next_in_order() {
-  for (; turn_ != sources_.end(); ++turn_) {
-    if (!turn_->is_open()) TRY(turn_->open(turn_->start, Access::kScan, 1));
-    TRY_ASSIGN(const bool got, turn_->next());
-    if (got) return &*turn_;
-    turn_->close();
+/// Replays the records of one round, or up to --count.
+Result<ReplayLoop::Flow> ReplayLoop::read_round(ReplayReaders::Source& source) {
+  while (!count_reached()) {
+    if (must_stop()) return Flow::kStop;
+    const auto next = source.next();
+    if (!next && next.error().code == Errc::kCorrupt)
+      return fail(next.error().with_hint(options_.damage_hint));
+    TRY(next);
+    if (*next == nullptr) break;
+    TRY_ASSIGN(const Flow flow, handle(**next));
+    if (flow == Flow::kStop) return flow;
   }
-  return nullptr;
+  return Flow::kOn;
 }
 
 Result<bool> ReplayLoop::run(bool merged) {
   const SourceTopics& from = sources_.from();
-  std::vector<PartitionReader*> unmerged;
+  ReplayReaders readers(sources_, options_.read, nullptr);
+  ReplayReaders::Source source = readers.make_source();
+  const auto order = merged ? std::optional(time_order(options_.read, decoder_)) : std::nullopt;
+  source.watch_compaction({*from.backend, *from.consumer}, *engine_.counters, order);
+  if (order) source.merge_ranges(readers.all(), *order);
   for (ReplaySource& s : sources_)
-    unmerged.push_back(&s);
-  std::optional<TimeMerge> merge;
-  const auto begin_merge = [&] {
-    merge.emplace(merge_by_time(take_next_merge(unmerged, options_.read), options_.read, decoder_));
-  };
-  begin_merge();
-  CompactionRaceCheck compaction_race(*from.backend, *from.consumer);
-  for (ReplaySource& s : sources_) {
-    compaction_race.add(s);
     if (!merged) s.expect(Access::kScan);
-  }
-  while (!count_reached()) {
-    if (must_stop()) return false;
-    const auto reader = merged ? merge->next() : next_in_order();
-    if (!reader) return fail(read_error(reader.error()));
-    if (*reader == nullptr && merged && !unmerged.empty()) {
-      begin_merge();
-      continue;
-    }
-    if (*reader == nullptr) {
-      TRY_ASSIGN(unmerged, compaction_race.read_on(*engine_.counters));
-      if (unmerged.empty()) break;
-      begin_merge();
-      for (ReplaySource& s : sources_)
-        s.start = std::max(s.start, s.position());
-      turn_ = sources_.begin();
-      continue;
-    }
-    TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
+  do {
+    TRY_ASSIGN(const Flow flow, read_round(source));
     if (flow == Flow::kStop) return false;
-  }
+  } while (!count_reached() && source.has_news());
   if (count_reached()) return pass_markers_after_count(sources_, options_.read);
   // The last records may have come from a new topic of the same name.
   if (const auto deleted = from.consumer->deleted_topics(true); !deleted.empty())
@@ -192,26 +172,22 @@ Result<bool> ReplayLoop::run(bool merged) {
 Result<bool> ReplayLoop::follow(ReplayFollower& follower, bool merged) {
   for (ReplaySource& s : sources_)
     TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
-  if (merged) follower.merge_backlog();
-  while (!count_reached()) {
-    if (must_stop()) return false;
-    const auto reader = follower.next_in_turn();
-    if (!reader) return fail(read_error(reader.error()));
-    if (*reader != nullptr) {
-      TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(**reader)));
-      if (flow == Flow::kStop) return false;
-      continue;
-    }
+  ReplayReaders readers(sources_, options_.read, &follower);
+  ReplayReaders::Source source = readers.make_source();
+  if (merged) source.merge_backlog(readers.all());
+  for (;;) {
+    TRY_ASSIGN(const Flow flow, read_round(source));
+    if (flow == Flow::kStop) return false;
+    if (count_reached()) return pass_markers_after_count(sources_, options_.read);
     const bool caught_up = std::ranges::all_of(sources_, &ReplaySource::caught_up);
     has_polled_ = true;
     if (auto goes_on = follower.end_round(caught_up); goes_on != true) return goes_on;
     TRY(sources_.check_end_time());
-    if (follower.has_news()) continue;
-    const bool awaits_topics = sources_.size() == 0 && !sources_.is_past_end_time();
-    if (!awaits_topics && std::ranges::all_of(sources_, &ReplaySource::finished)) break;
+    if (source.has_news()) continue;
+    const bool awaits_topics = sources_.size() == 0 && !sources_.follow_end().has_passed();
+    if (!awaits_topics && readers.all_finished()) return true;
     if (auto goes_on = follower.wait(caught_up); goes_on != true) return goes_on;
   }
-  return count_reached() ? pass_markers_after_count(sources_, options_.read) : true;
 }
 
 }  // namespace spool

@@ -5,12 +5,11 @@
 /// and otherwise at least every 256 records. ReplayAttempt runs the loop if there is a target.
 /// Otherwise the command runs it directly, to print the records.
 
-#include <list>
 #include <optional>
 
 #include "engine/consume/record_decoder.h"
 #include "engine/replay/pacer.h"
-#include "engine/replay/replay_follower.h"
+#include "engine/replay/replay_readers.h"
 
 namespace spool {
 
@@ -42,7 +41,7 @@ class ReplayLoop {
   /// Replays each source to the end of its range. If `merged`, records come in the order of their
   /// timestamps; otherwise one partition follows the other. Fails if a topic was deleted meanwhile.
   [[nodiscard]] Result<bool> run(bool merged);
-  /// Replays with --follow. The follower chooses which partition is read next. If `merged`, the
+  /// Replays with --follow. If `merged`, the
   /// backlog comes in the order of its timestamps.
   [[nodiscard]] Result<bool> follow(ReplayFollower& follower, bool merged);
 
@@ -57,10 +56,7 @@ class ReplayLoop {
   [[nodiscard]] bool must_stop() {
     return pending_signal() != 0 || (std::exchange(has_polled_, false) && flusher_.must_reopen());
   }
-  [[nodiscard]] Result<PartitionReader*> next_in_order();
-  [[nodiscard]] Error read_error(const Error& error) const {
-    return error.code == Errc::kCorrupt ? error.with_hint(options_.damage_hint) : error;
-  }
+  [[nodiscard]] Result<Flow> read_round(ReplayReaders::Source& source);
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> send(ReplaySource& source, const RecordView& decoded);
   [[nodiscard]] Result<Flow> wait_until_due(const RecordView& record);
@@ -77,8 +73,6 @@ class ReplayLoop {
   Pacer pacer_;
   /// This is what remains of --count, if that is given.
   std::optional<std::int64_t> records_left_;
-  /// This is the current source of an unmerged run().
-  std::list<ReplaySource>::iterator turn_ = sources_.begin();
   /// This is when the oldest unflushed paced record was sent, or 0.
   std::int64_t unflushed_since_ns_ = 0;
   std::int64_t records_since_poll_ = 0;  ///< A large record counts as several.

@@ -8,6 +8,7 @@
 
 #include "backend/resume/resume_file.h"
 #include "engine/consume/consume_options.h"
+#include "format/schema/serde.h"
 
 namespace spool {
 

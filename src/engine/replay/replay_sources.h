@@ -16,6 +16,7 @@
 #include "backend/partition_reader.h"
 #include "backend/producer.h"
 #include "backend/resume/unseen_restores.h"
+#include "engine/consume/source/follow_end.h"
 #include "engine/consume/topic_finder.h"
 #include "engine/replay/replay_options.h"
 #include "runtime/progress_meter.h"
@@ -116,6 +117,7 @@ class ReplaySources {
   /// saved. Returns true if any restore was new to the file, which then needs another checkpoint.
   [[nodiscard]] bool remember_restores_seen();
 
+  [[nodiscard]] std::list<ReplaySource>& all() { return sources_; }
   [[nodiscard]] auto begin() { return sources_.begin(); }
   [[nodiscard]] auto end() { return sources_.end(); }
   [[nodiscard]] std::size_t size() const { return sources_.size(); }
@@ -155,7 +157,7 @@ class ReplaySources {
   [[nodiscard]] Result<void> load_ends(bool last_stable = false);
   /// With --follow, ends each range at its last stable offset once the clock passes the end time.
   [[nodiscard]] Result<void> check_end_time();
-  [[nodiscard]] bool is_past_end_time() const { return is_past_end_time_; }
+  [[nodiscard]] const FollowEnd& follow_end() const { return follow_end_; }
   /// Sets SourceTopics::outdated if topics were added, deleted or restored. Call it with --follow.
   [[nodiscard]] Result<void> check_for_changes();
   /// Handles the deletion of a source topic. Fails unless the replay can go on without the topic:
@@ -198,7 +200,7 @@ class ReplaySources {
   std::map<std::string, UnseenRestores> source_restores_;
   bool changed_ = false;
   bool sync_failed_ = false;
-  bool is_past_end_time_ = false;
+  FollowEnd follow_end_{options_};
 };
 
 }  // namespace spool

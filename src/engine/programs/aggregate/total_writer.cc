@@ -14,7 +14,7 @@ Result<void> TotalWriter::read_changes(const JsonResults& results, RecordView& r
     return fail(Errc::kInvalid, "--jq: totals are one table, so they name no topic or partition");
   if (changes_.value_given) {
     record.value = changes_.value;
-  } else if (!entry.is_json && group_.encoder) {
+  } else if (!entry.is_json && context_.rules.encoder) {
     quoted_.clear();
     append_json_bytes(*record.value, quoted_);
     record.value = quoted_;

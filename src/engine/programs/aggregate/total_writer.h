@@ -26,7 +26,7 @@ class TotalWriter {
   [[nodiscard]] Result<void> send(const Prepared& result);
 
   RunnerContext& context_;
-  const GroupOptions& group_;
+  const ProgramOptions& group_;
   ResultTransaction& results_;
   const std::optional<JsonQuery>& jq_ = group_.aggregate->totals_jq;
   const bool makes_records_ = jq_ && jq_->makes_records();

@@ -56,10 +56,11 @@ Result<void> CursorCommand::start_run(const Sink& sink) {
   auto process = launcher_.make();
   process->line_limit = line_limit_of(sink.framing);
   active_ms_ = steady_ms();
-  TRY(process->start(options_.program.stream ? Process::Output::kPipe : Process::Output::kCaptured,
-                     {.attempt = attempts_.failures + 1,
-                      .waits = attempts_.waits,
-                      .cursor = run_->state().value}));
+  TRY(process->start(
+      options_.program.streams() ? Process::Output::kPipe : Process::Output::kCaptured,
+      {.attempt = attempts_.failures + 1,
+       .waits = attempts_.waits,
+       .cursor = run_->state().value}));
   process->widen_pipes();
   process_ = std::move(process);
   return {};
@@ -174,13 +175,13 @@ Result<CursorCommand::Ending> CursorCommand::store_stream(const Sink& sink) {
 
 /// Returns the pause after a failed run. With -f, `backoff` gives it once the retries are used up.
 Result<std::int64_t> CursorCommand::plan_retry(CommandEnd end, Backoff& backoff) {
-  const GroupOptions& program = options_.program;
+  const JobOptions& program = options_.program;
   const Outcome outcome = outcome_of(end, program, false);
   const Attempts::Action action = attempts_.count(outcome, program);
   end.stage = fmt::format("'{}'", program.run.front());
   std::string why = describe_failure(end, program, attempts_.failures, false);
   if (action == Attempts::Action::kRetry) return retries_.plan(attempts_, outcome, program, why);
-  if (!program.stream) why += "; nothing of that run is stored";
+  if (!program.streams()) why += "; nothing of that run is stored";
   if (!options_.follow) return fail(Errc::kCancelled, why);
   attempts_ = {};
   const std::int64_t pause_ms = std::max(options_.linger_ms.value_or(0), backoff.next_ms());
@@ -197,7 +198,7 @@ Result<void> CursorCommand::repeat(const Sink& sink) {
     TRY(start_run(sink));
     sink.begin_run();
     TRY_ASSIGN(const Ending ending,
-               options_.program.stream ? store_stream(sink) : store_whole(sink));
+               options_.program.streams() ? store_stream(sink) : store_whole(sink));
     if (ending == Ending::kStopped || stopping()) break;
     const auto process = std::exchange(process_, nullptr);
     if (ending == Ending::kSucceeded || committed_ > 0) {
@@ -215,7 +216,7 @@ Result<void> CursorCommand::repeat(const Sink& sink) {
       break;
     } else {
       has_caught_up_ = true;
-      on_caught_up(options_.program);
+      on_caught_up(engine_);
     }
     for (const std::int64_t since = steady_ms(); steady_ms() - since < pause_ms;)
       if (!wait(sink.downstream, pause_ms - (steady_ms() - since))) return {};
@@ -228,10 +229,10 @@ Result<void> CursorCommand::load(const Sink& sink) {
   run_.reset();
   Result<void> done = save_first_checkpoint(downstream);
   if (done && !options_.new_value) done = repeat(sink);
-  if (process_ && (options_.program.stream || !process_->poll())) end_process();
+  if (process_ && (options_.program.streams() || !process_->poll())) end_process();
   if (!done && is_bad_record(done.error()))
-    done.error().context += options_.program.stream ? "; nothing since the last commit is stored"
-                                                    : "; nothing of that run is stored";
+    done.error().context += options_.program.streams() ? "; nothing since the last commit is stored"
+                                                       : "; nothing of that run is stored";
   if (!done || downstream.failed() || (run_ && run_->new_records() > committed_)) {
     downstream.discard();
   } else {

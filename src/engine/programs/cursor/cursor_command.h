@@ -31,7 +31,7 @@ struct CursorOptions {
   std::optional<JsonQuery> query;        ///< The compiled `path`.
   std::optional<std::string> new_value;  ///< The value of --set-cursor, which runs no command.
   std::optional<JsonQuery> jq;           ///< --jq, which gets the new records.
-  GroupOptions program;                  ///< The command, with its retries, timeout and --stream.
+  JobOptions program;                    ///< The command, with its retries, timeout and --stream.
   bool has_cells = false;                ///< The output is CSV, so numbers come as text.
   bool paged = false;
   bool follow = false;

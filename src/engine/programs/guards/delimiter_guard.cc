@@ -12,10 +12,10 @@ DelimiterGuard::DelimiterGuard(const RunnerOptions& rules, bool csv,
     : delimiter_(rules.delimiter),
       tombstones_bypass_(rules.tombstones_bypass),
       value_hint_(rules.framing_advice) {
-  const GroupOptions& options = rules.options;
-  if (!options.exec || !options.to || rules.json) return;
+  const JobOptions& options = rules.options;
+  if (!options.has_command() || !options.to || rules.json) return;
   // A command for a single record gets it whole, whatever it contains, and a tombstone stays one.
-  const bool gets_several = options.pipe || options.batched || options.stream;
+  const bool gets_several = options.pipes() || options.batches() || options.streams();
   if (gets_several && rules.shows_null_as_empty &&
       (rules.key_delimiter || options.shape.key_from)) {
     fills_table_ = std::move(fills_table);

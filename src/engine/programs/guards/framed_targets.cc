@@ -53,9 +53,9 @@ bool newest_value_is_framed(Backend& backend, const TopicInfo& topic) {
 }  // namespace
 
 void guard_framed_targets(RunnerOptions& rules, Backend& target) {
-  const GroupOptions& options = rules.options;
-  const bool makes_values = options.exec || options.jq || options.aggregate;
-  if (!rules.decodes_values || !options.to || !makes_values || options.encoder) return;
+  const JobOptions& options = rules.options;
+  const bool makes_values = options.has_command() || options.jq || options.aggregate;
+  if (!rules.decodes_values || !options.to || !makes_values || rules.encoder) return;
   rules.on_shaped =
       [&target, others = std::move(rules.on_shaped), is_framed = std::map<std::string, bool>()](
           const ProducerRecord& result, const TopicInfo& topic) mutable -> Result<void> {

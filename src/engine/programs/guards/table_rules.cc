@@ -18,9 +18,9 @@ bool has_grep(const FilterOptions& options) {
 
 /// Returns whether each result is known to have the key of its input.
 bool keeps_input_keys(const ConsumeOptions& options) {
-  const GroupOptions& group = options.group;
+  const ProgramOptions& group = options.group;
   if (group.shape.key_from || (group.aggregate && group.aggregate->gives_totals())) return false;
-  if (group.exec) return options.inherits_keys();
+  if (group.has_command()) return options.inherits_keys();
   return !group.jq || !group.jq->makes_records() || !may_name_field(*group.jq, "key");
 }
 
@@ -34,8 +34,9 @@ bool filters_table_by_value(const TableJob& job) {
 }
 
 bool rekeys_out_of_order(const TableJob& job) {
-  const GroupOptions& group = job.options.group;
-  return group.exec && group.shape.key_from && !feeds_command_by_time(group) && job.partitions > 1;
+  const ProgramOptions& group = job.options.group;
+  return group.has_command() && group.shape.key_from && !feeds_command_by_time(group) &&
+         job.partitions > 1;
 }
 
 /// Returns the jq condition for the patterns of --grep. A file's patterns may be too many to show.
@@ -83,7 +84,7 @@ Hints filter_hints(const TableJob& job) {
           ? fmt::format("if {} then {} else {{value: null}} end", test, row)
           : fmt::format("{{value: (if {} then {} else null end)}}", test, row);
   const std::string_view how =
-      options.group.exec ? "filter in an earlier stage, with" : "replace the filter with";
+      options.group.has_command() ? "filter in an earlier stage, with" : "replace the filter with";
   const std::string_view schema = options.schemas.value ? " --to-value-schema SCHEMA" : "";
   return {
       fmt::format("to keep the last matching row, {}: --jq {}{}", how, shell_word(keeping), schema),
@@ -106,7 +107,7 @@ Error filter_refusal(const TableJob& job, const std::string& target,
 
 Error order_refusal(const TableJob& job, const std::string& target,
                     const ProducerOptions& writing) {
-  const GroupOptions& group = job.options.group;
+  const ProgramOptions& group = job.options.group;
   const std::string between = target + ".unkeyed";
   // Results that expire sooner than their input would get the current time.
   const TopicSpec spec =
@@ -118,11 +119,11 @@ Error order_refusal(const TableJob& job, const std::string& target,
       .code = Errc::kUsage,
       .context = fmt::format("{} takes one partition at a time, so --key-from could leave an "
                              "outdated row in the compacted topic '{}'",
-                             group.batched ? "--batch" : group.flag(), target),
+                             group.batches() ? "--batch" : group.flag(), target),
       .hints = {
           "set the keys in a second stage; first run: " + creation_command(between, spec, writing),
           fmt::format("then store this job's results in '{}', without --key-from{}", between,
-                      group.batched ? "; they must keep their timestamps, with -J" : ""),
+                      group.batches() ? "; they must keep their timestamps, with -J" : ""),
           "the second stage is: " + writing.command(second_stage)}};
 }
 

@@ -34,8 +34,8 @@ struct TableJob {
 };
 
 /// Returns whether the job's command must get its backlog in timestamp order, and can.
-[[nodiscard]] inline bool feeds_command_by_time(const GroupOptions& options) {
-  return options.shape.key_from && (options.pipes_all() || options.stream);
+[[nodiscard]] inline bool feeds_command_by_time(const ProgramOptions& options) {
+  return options.shape.key_from && (options.pipes_all() || options.streams());
 }
 
 }  // namespace spool

@@ -39,7 +39,7 @@ void report_slow_front(const RunnerContext& context, PartitionJobs& partition) {
 
 /// Without a saved position, the next run repeats everything anyway.
 void warn_of_repeated_jobs(const RunnerContext& context, std::int64_t finished) {
-  const GroupOptions& options = context.rules.options;
+  const JobOptions& options = context.rules.options;
   const bool resumes = options.commits() || (options.to && !context.rules.rerun_repeats);
   if (resumes && finished > 0)
     context.reporter().warning(

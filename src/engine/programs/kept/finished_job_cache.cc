@@ -18,8 +18,8 @@ namespace {
 /// A member that can read a kept file has taken it over so long after the rebalance.
 constexpr std::int64_t kTakeOverMs = 5000;
 
-bool keeps_jobs(const GroupOptions& o) {
-  return o.jobs.value_or(1) > 1 && !o.stream && !o.commits_each && !o.offsets_from;
+bool keeps_jobs(const JobOptions& o) {
+  return o.jobs.value_or(1) > 1 && !o.streams() && !o.commits_each && !o.offsets_from;
 }
 
 std::string finished_jobs(std::int64_t count) {
@@ -60,14 +60,14 @@ std::uint64_t hash_of(std::string_view text, std::uint64_t seed = 0) {
 /// Hashes the options that kept jobs depend on. That includes the filters, because a record that is
 /// now selected would run after a kept one of its key.
 std::uint64_t recipe_of(const ConsumeOptions& o) {
-  const GroupOptions& group = o.group;
+  const JobOptions& group = o.group;
   std::uint64_t out =
       hash_of(fmt::format("{} {} {} {} {} {}", group.flag(), group.batch, o.ignore_case,
                           o.fixed_strings, o.invert_match, o.csv.value_or("")));
   std::vector<std::string> others = o.listed_greps.value_or(std::vector<std::string>());
   for (const HeaderFilter& header : o.headers)
     others.push_back(header.name + "=" + header.glob);
-  for (const auto& texts : {{*group.exec}, group.run, o.key_globs, o.greps, o.where, others})
+  for (const auto& texts : {{group.command}, group.run, o.key_globs, o.greps, o.where, others})
     out = hash_of(fmt::to_string(fmt::join(texts, std::string(1, '\0'))), out);
   return out;
 }
@@ -83,8 +83,9 @@ FinishedJobFile::Job identity_of(const ExecJob& job) {
 
 std::unique_ptr<FinishedJobCache> FinishedJobCache::open(SinkContext& context,
                                                          ProgramOutput& output, Backend& backend) {
-  const GroupOptions& o = context.options.group;
-  if (!o.name || o.offsets_file || o.commit != CommitRule::kReported || !o.exec) return nullptr;
+  const JobOptions& o = context.options.group;
+  if (!o.name || o.offsets_file || o.commit != CommitRule::kReported || !o.has_command())
+    return nullptr;
   const auto admin = backend.admin();
   if (!admin) return nullptr;
   const auto undo = (*admin)->undo_file(*o.name);

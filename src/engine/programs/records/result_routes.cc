@@ -8,7 +8,7 @@ namespace spool {
 
 Result<ResultRoute> ResultRoutes::look_up(const ParsedRecord& parsed, int id,
                                           const ResultRoute& usual) {
-  const GroupOptions& options = context_.rules.options;
+  const JobOptions& options = context_.rules.options;
   if (!parsed.topic)
     return fail(Errc::kInvalid, "a result names no topic, which a pattern in --to requires");
   TRY_ASSIGN(const auto named, context_.output.route_to(*parsed.topic, id));

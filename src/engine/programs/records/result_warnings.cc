@@ -33,7 +33,7 @@ void ResultWarnings::warn_of_nulls(const InputRecord& record) {
          fmt::format("{}: -K turns {}", context_.place(record.at, record.stored.offset), what),
          {"with --null-marker NULL, the command reads a null as that word, and must print it so"}});
   };
-  if (!record.stored.value && (!rules_.options.keeps_metadata() || rules_.options.stream) &&
+  if (!record.stored.value && (!rules_.options.keeps_metadata() || rules_.options.streams()) &&
       is_first(Warning::kTombstone))
     report(Level::kWarning, "a tombstone into an empty value, which does not delete its key");
   if (!record.stored.key && is_first(Warning::kNullKey))
@@ -43,7 +43,7 @@ void ResultWarnings::warn_of_nulls(const InputRecord& record) {
 void ResultWarnings::check_output(const ParsedRecord& parsed, const Framer& framer) {
   const JsonRecordParser* const json = framer.json();
   if (rules_.decodes_keys && parsed.key)
-    warn_of_text_key(rules_.options.pipe || rules_.options.batch > 1
+    warn_of_text_key(rules_.options.pipes() || rules_.options.batch > 1
                          ? "to keep the original key, leave out --key-schema, and let "
                            "the command pass on the field \"key\" of -J"
                          : "to keep the original key, leave it out of the result");

@@ -56,7 +56,7 @@ class StreamAnswers {
 
   RunnerContext& context_;
   ResultTransaction& results_;
-  const GroupOptions& options_;
+  const TargetOptions& options_;
   /// This parses answers. It is unset if results are printed.
   std::optional<Framer> framer_;
   ParsedRecord parsed_;

@@ -31,8 +31,8 @@ StreamRunner::StreamRunner(RunnerContext& context)
       crashes_(context),
       log_(context.counters(), context.reporter()),
       answers_(context, results_),
-      run_limit_(options_.tagged, context.rules.follows),
-      scheduler_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
+      run_limit_(options_.is_tagged(), context.rules.follows),
+      scheduler_({options_.jobs.value_or(1), options_.is_tagged(), context.rules.is_live,
                   options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms.value_or(0) : 0,
                   context.reporter()}) {
   reopen();
@@ -63,7 +63,7 @@ void StreamRunner::begin_run() {
   run_.emplace(StreamRun::Options{
       std::bind_front(&CommandLauncher::make, &launcher_),
       static_cast<std::size_t>(run_limit_.trial() ? 1 : options_.jobs.value_or(1)),
-      answers_.delimiter, options_.tagged, options_.dead_letter && options_.to, variables(),
+      answers_.delimiter, options_.is_tagged(), options_.dead_letter && options_.to, variables(),
       std::bind_front(&StreamRunner::accept_answer_lines, this),
       [this] { return answered_ > 0 && results_.reaches_commit_size(); }});
   phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
@@ -206,7 +206,7 @@ std::string StreamRunner::uncommitted() const {
 
 Error StreamRunner::miscounted(const std::string& what) const {
   const Error error = program_failure(fmt::format("--stream: {}; {}", what, uncommitted()));
-  if (options_.tagged)
+  if (options_.is_tagged())
     return error.with_hint("for each record, print its number and a tab, then the result if any");
   return error.with_hint("print one line for each record, and an empty one for no result")
       .with_hint(std::string(context_.rules.filter_advice));
@@ -249,7 +249,7 @@ Result<void> StreamRunner::stage_dead_letters() {
 }
 
 Result<void> StreamRunner::commit(bool may_overlap) {
-  CHECK(options_.tagged || answered_ == sent_);
+  CHECK(options_.is_tagged() || answered_ == sent_);
   committable_ = false;
   if (const auto staged = stage_dead_letters(); !staged)
     return results_.fail_permanently(staged.error());
@@ -354,7 +354,7 @@ Result<void> StreamRunner::on_end() {
   const bool failed = end.status != 0 || end.interrupted;
   const bool ended_short = !end.interrupted && (failed || answered_ < sent_);
   // A tagged answer stands, whatever becomes of its command.
-  if (options_.tagged && answered_ > 0 && ended_short) TRY(commit());
+  if (options_.is_tagged() && answered_ > 0 && ended_short) TRY(commit());
   const bool needs_probe = !run_limit_.verified() && answered_ > 0 && probed_lines_ == 0;
   const bool exited_early = run_->failure() || !run_->has_read_all();
   Result<void> done;
@@ -376,7 +376,7 @@ Result<void> StreamRunner::on_end() {
     if (finishing_ || never_answers || (!left && !run_limit_.on_missing_answers(sent_)))
       return fail(miscounted(
           fmt::format("the command printed {} {}line{} fewer than it was given records", missing,
-                      options_.tagged ? "tagged " : "", missing == 1 ? "" : "s")));
+                      options_.is_tagged() ? "tagged " : "", missing == 1 ? "" : "s")));
     if (left) run_limit_.on_early_exit(answered_, run_->answers());
     if (left) suspects_.clear();
     start_over();
@@ -413,7 +413,7 @@ Result<void> StreamRunner::admit() {
     run_limit_.limit(sent_);
   }
   phase_ = Phase::kRunning;
-  if (sent_before_ == 0 || !options_.tagged)
+  if (sent_before_ == 0 || !options_.is_tagged())
     scheduler_.restart_silence(steady_ms());  // The command has had no input yet.
   return {};
 }
@@ -542,8 +542,8 @@ Result<void> StreamRunner::pump() {
   if (run_->ended()) return *delivered ? on_end() : Result<void>();
   if (!run_->failure()) return schedule(*delivered);
   // The failed command's remaining answers wait for this commit.
-  return options_.tagged && answered_ > 0 && results_.reaches_commit_size() ? commit()
-                                                                            : Result<void>();
+  return options_.is_tagged() && answered_ > 0 && results_.reaches_commit_size() ? commit()
+                                                                                 : Result<void>();
 }
 
 /// Chooses the partition for the next run. A retry that is due gets a trial of its own.

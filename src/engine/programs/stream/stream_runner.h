@@ -47,7 +47,7 @@ class StreamRunner final : public Runner {
   /// Returns how many records accept_lines() may get, or 0 if each must go through accept().
   std::int64_t lines_wanted(int /*id*/) const override {
     const bool singly =
-        options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
+        options_.is_tagged() || options_.jobs > 1 || options_.dead_letter || options_.joblog;
     return singly || would_fill(kBlockBytesMax) ? 0 : allowed_ - sent_;
   }
   /// Queues a block of at most lines_wanted() records, which is faster than accept().
@@ -146,7 +146,7 @@ class StreamRunner final : public Runner {
   /// Returns whether the transaction will be full once the sent records and `more_bytes` of input
   /// are answered. Sent records do not count with tags, whose answers can wait for a commit.
   bool would_fill(std::size_t more_bytes) const {
-    const std::size_t owed = run_ && !options_.tagged ? run_->owed_bytes() : 0;
+    const std::size_t owed = run_ && !options_.is_tagged() ? run_->owed_bytes() : 0;
     return results_.reaches_commit_size(forecast_.result_bytes(owed + more_bytes));
   }
   bool has_room() const {
@@ -198,7 +198,7 @@ class StreamRunner final : public Runner {
   std::string uncommitted() const;
 
   RunnerContext& context_;
-  const GroupOptions& options_;
+  const JobOptions& options_;
   /// The partitions come merged in timestamp order, also after a rewind.
   const bool is_by_time_;
   CommandLauncher launcher_;

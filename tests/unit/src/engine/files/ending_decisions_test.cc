@@ -79,8 +79,8 @@ TEST(TextEnding, PlansTheTail) {
   }
 }
 
-GroupOptions ending_test_group(CommitRule rule) {
-  GroupOptions group;
+JobOptions ending_test_group(CommitRule rule) {
+  JobOptions group;
   group.name = "g";
   group.commit = rule;
   return group;
@@ -129,16 +129,16 @@ TEST(ConsumeEnding, DecidesTheExit) {
   const auto cancelled = ending_test_failure(Errc::kCancelled);
   const auto epipe = ending_test_failure(Errc::kIo, EPIPE);
   const auto disconnected = ending_test_failure(Errc::kIo, EPIPE, Cause::kDisconnected);
-  const GroupOptions none{};
-  const GroupOptions group = ending_test_group(CommitRule::kWritten);
-  GroupOptions exec = ending_test_group(CommitRule::kReported);
-  GroupOptions acks = exec;
-  exec.exec = "cat";
+  const JobOptions none{};
+  const JobOptions group = ending_test_group(CommitRule::kWritten);
+  JobOptions exec = ending_test_group(CommitRule::kReported);
+  JobOptions acks = exec;
+  exec.kind = ProgramOptions::Kind::kEach;
   acks.ack_fd = 3;
   const struct {
     const char* name;
     ConsumeEnding end;
-    const GroupOptions* group;
+    const JobOptions* group;
     ConsumeExit how;
   } rows[] = {
       {"success", {}, &group, kNormal},
@@ -172,7 +172,7 @@ TEST(ConsumeEnding, DecidesTheExit) {
 TEST(ConsumeEnding, ReportsTheFirstError) {
   const ConsumeEnding end{.done = ending_test_failure(Errc::kNoSpace),
                           .committed = ending_test_failure(Errc::kTimeout)};
-  GroupOptions group;
+  JobOptions group;
   EXPECT_EQ(ending_error(end, group).code, Errc::kNoSpace);
   EXPECT_TRUE(ending_error(end, group).hints.empty());
   group.to = "results";

@@ -178,8 +178,9 @@ TEST_F(LoadTest, ProgramIntakeShapesResultsAndSetsFailuresAside) {
 }
 
 TEST_F(LoadTest, PipeLoaderGivesEachRunWhatIsNew) {
-  options.program.exec = "wc -l";
-  options.piped = options.program.pipe = true;
+  options.program.command = "wc -l";
+  options.program.kind = ProgramOptions::Kind::kPipe;
+  options.piped = true;
   options.framing.skip_lines = 1;
   must(prepare_program(options.program, engine));
   resume();
@@ -195,7 +196,7 @@ TEST_F(LoadTest, CursorLoaderDropsTheRecordThatARunRepeats) {
   options.cursor = CursorOptions{};
   options.cursor->path = ".";
   options.cursor->query = jq(".", JsonQuery::Role::kPath);
-  options.cursor->program.exec = "";
+  options.cursor->program.kind = ProgramOptions::Kind::kEach;
   options.cursor->program.run = options.command;
   options.producer.transactional = true;
   resume();

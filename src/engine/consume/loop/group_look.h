@@ -2,13 +2,12 @@
 /// The look that consume takes at a group's offsets before it reads, for --peek and for notices.
 
 #include "backend/backend.h"
-#include "engine/consume/subscription.h"
+#include "engine/consume/sink.h"
 
 namespace spool {
 
-/// In place of Subscription::discover().
+/// Call it in place of Subscription::discover(). `is_attended` says that a person runs the command.
 [[nodiscard]] Result<void> discover_with_group(Backend& backend, Consumer& consumer,
-                                               const ConsumeOptions& options,
-                                               Subscription& subscription);
+                                               SinkContext& context, bool is_attended);
 
 }  // namespace spool

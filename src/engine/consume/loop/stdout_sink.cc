@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/long_wait.h"
-#include "consume/ack_fd.h"
+#include "engine/consume/loop/ack_fd.h"
 #include "engine/consume/record_output.h"
 #include "engine/consume/sink.h"
 

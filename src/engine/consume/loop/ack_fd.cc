@@ -1,4 +1,4 @@
-#include "consume/ack_fd.h"
+#include "engine/consume/loop/ack_fd.h"
 
 #include <array>
 #include <cerrno>

@@ -1,4 +1,4 @@
-#include "consume/pipe_ending.h"
+#include "engine/consume/loop/pipe_ending.h"
 
 #include <algorithm>
 #include <unistd.h>
@@ -9,7 +9,6 @@
 
 #include "backend/signals.h"
 #include "base/long_wait.h"
-#include "cli/console.h"
 #include "runtime/stdout_backlog.h"
 
 namespace spool {
@@ -63,9 +62,9 @@ std::int64_t await_pipe_reader(SinkContext& context, bool at_end, std::int64_t& 
 }
 
 void explain_early_exit(SinkContext& context, bool cut_short) {
-  const GroupOptions& group = context.options.group;
+  const PositionOptions& group = context.options.group;
   const Level level = cut_short ? Level::kWarning : Level::kRoutine;
-  if (!console().shows(level) || !group.commits_printed() || !context.delivery.is_pipe() ||
+  if (!context.reporter().shows(level) || !group.commits_printed() || !context.delivery.is_pipe() ||
       pending_signal() != 0 || context.output.written() == 0)
     return;
   std::vector<pollfd> pipe{{STDOUT_FILENO, 0, 0}};
@@ -80,7 +79,7 @@ void explain_early_exit(SinkContext& context, bool cut_short) {
                                         : fmt::format("'{}'", group.offsets_file.value_or(""));
   const std::string hint = context.options.count ? "" : "to consume exactly N records, use -c N";
   if (places.empty())
-    return console().report(
+    return context.reporter().report(
         {level,
          fmt::format("the downstream process exited early; {} has not moved", holder),
          {hint}});
@@ -88,10 +87,10 @@ void explain_early_exit(SinkContext& context, bool cut_short) {
     places.resize(kPlacesShownMax - 1);
     places.push_back(fmt::format("and {} more partitions", all - places.size()));
   }
-  console().report({level,
-                    fmt::format("the downstream process exited early; {} has committed {}", holder,
-                                fmt::join(places, ", ")),
-                    {hint}});
+  context.reporter().report({level,
+                             fmt::format("the downstream process exited early; {} has committed {}",
+                                         holder, fmt::join(places, ", ")),
+                             {hint}});
 }
 
 }  // namespace spool
