@@ -40,6 +40,9 @@ echo one | container produce numbers
 [ "$(container consume numbers)" = one ]
 [ "$(stat -c %u /var/lib/spool/numbers-0)" = "${user%:*}" ]
 [ -s /etc/ssl/certs/ca-certificates.crt ]
+# shellcheck source=databases.sh
+. "$context/tests/platforms/databases.sh"
+reaches_databases container
 
 # The broker ends with the process namespace of root.sh.
 variables="$variables KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:0 KAFKA_LOG_DIRS=/var/lib/kafka/data"

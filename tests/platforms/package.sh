@@ -5,6 +5,8 @@ set -eu
 apt-get update
 DEBIAN_FRONTEND=noninteractive apt-get install -y "$(realpath "${1:?the package}")" openssl
 SPOOL=/usr/bin/spool
+# shellcheck source=databases.sh
+. "$(dirname "$0")/databases.sh"
 # shellcheck source=../cli/common.sh
 . "$(dirname "$0")/../cli/common.sh"
 
@@ -31,4 +33,15 @@ serve_cluster "$D"
 round_trip remote two -b "$b"
 printf '%s\n' security.protocol=SSL ssl.ca.location=broker.pem >tls.conf
 round_trip tls three -b "$(sed -n 's/^BROKERS=//p' tls-address)" --command-config tls.conf
+reaches_databases "$SPOOL"
+
+# The README's pipeline.
+DEBIAN_FRONTEND=noninteractive apt-get install -y sqlite3
+export TZ=UTC
+printf '2026-01-30 %s GET /cart\n' 09:10:00 09:40:00 10:05:00 >web.log
+sqlite3 report.db 'create table hits (hour primary key, n)'
+spool produce web web.log --resume web.state --timestamp-format auto
+spool consume web -g count --window 1h --to hourly
+spool consume hourly -g report --to-table hits --db report.db --jq '{hour: .window, n: .value}'
+expect_eq 2,1 "$(sqlite3 report.db 'select group_concat(n) from hits')" report
 echo 'the package works'

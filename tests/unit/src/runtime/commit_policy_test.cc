@@ -114,6 +114,23 @@ TEST(CommitPolicy, AStageGetsInStepWithATransactionOfSeveralPartitions) {
               CommitPolicy::kMarkersMs + 20);
 }
 
+TEST(CommitPolicy, ABacklogWaitsForWhatACommitCosts) {
+  const auto backlog_wait = [](std::optional<std::int64_t> linger_ms, std::int64_t took_ms) {
+    CommitPolicy policy = CommitPolicy::for_results(false, linger_ms);
+    policy.on_commit(0, took_ms);
+    return policy.wait_ms(0, false);
+  };
+  EXPECT_EQ(backlog_wait({}, 1), 250);
+  EXPECT_EQ(backlog_wait({}, 99), 800);
+  EXPECT_EQ(backlog_wait({}, 60'000), 5000);
+  EXPECT_EQ(backlog_wait(10, 99), 250);
+
+  CommitPolicy wide;
+  wide.expect_partitions(500);
+  EXPECT_EQ(wide.wait_ms(0, false), 2008);
+  EXPECT_EQ(wide.wait_ms(0, true), 0);
+}
+
 TEST(CommitPolicy, NoInputRaisesTheAverageRate) {
   for (unsigned seed = 0; seed < 200; ++seed) {
     std::mt19937 random(seed);
