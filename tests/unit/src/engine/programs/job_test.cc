@@ -20,7 +20,7 @@ namespace {
 ///   W   a record that has to wait once, as for --retry-on
 ///   F   a record that fails once
 ///   B   a record at which the command is not found
-std::string runs_of_batch(std::string_view letters, const GroupOptions& options) {
+std::string runs_of_batch(std::string_view letters, const JobOptions& options) {
   ExecJob job(options, {"t", PartitionId(0)});
   const std::vector<HeaderView> no_headers;
   for (std::size_t i = 0; i < letters.size(); ++i) {
@@ -79,7 +79,7 @@ TEST(ExecJob, FollowsItsTableAfterAFailure) {
       {"a broken command stops at once", 3, true, "aB", "aB:stop"},
   });
   for (const Row& row : rows) {
-    GroupOptions options;
+    JobOptions options;
     options.retries = row.retries;
     options.bad_records.dead_letter = row.dead_letter;
     if (row.dead_letter) options.dead_letter = "t.dlq";

@@ -65,7 +65,7 @@ class PlayedJobs {
     if (job.is_last()) queue_.finish(job);
   }
 
-  GroupOptions options_;
+  JobOptions options_;
   PartitionJobs queue_;
   std::int64_t serial_ = 0;
   std::int64_t offset_ = 0;

@@ -9,7 +9,7 @@ namespace {
 std::vector<bool> evaluated_in_pool(const std::vector<std::optional<std::string_view>>& values) {
   const JsonQuery query = JsonQuery::compile(". + 1", "--jq", JsonQuery::Role::kProgram).value();
   std::vector<bool> evaluated;
-  JqPool pool(query, [&](const InputRecord&, const Evaluated& known) {
+  JqPool pool({}, query, [&](const InputRecord&, const Evaluated& known) {
     evaluated.push_back(known.results != nullptr);
   });
   const TopicPartition at{"t", PartitionId(0)};
