@@ -159,6 +159,16 @@ def test_a_tombstone_that_a_command_cannot_see_is_bad(root):
         run("consume in -g plain --to plain --pipe 'jq -c .' --key-from .id")
 
 
+def test_the_hint_of_replay_skips_a_tombstone_without_a_key(root):
+    run = Shell(root)
+    put(run, "in", '1:{"id":1}', "1:NULL", '2:{"id":2}')
+    job = "replay in --to-topic out --resume state --key-from .id"
+    run(job, 5)
+    run(re.search("to skip only .*, run: spool (.*)", run.said)[1].replace("-d log ", ""))
+    run(job)
+    equal(records(run, "out"), ['1:{"id":1}', '2:{"id":2}'])
+
+
 def test_a_default_covers_only_its_own_field_of_a_row(root):
     run = Shell(root)
     put(run, "t", '1:{"a":"x"}')

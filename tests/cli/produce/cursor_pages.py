@@ -58,15 +58,15 @@ def load_wrapped(run, compares, size, path=".data.items[-1].c", status=0):
 
 
 def test_each_item_of_wrapped_pages_is_stored_once(root):
-    """Invariant: the topic equals the source, although pages overlap and most results are equal."""
+    """Invariant: the topic equals the source, although pages overlap or end within a value, and most results are equal."""
     rng = random.Random(SEED)
     for number, (compares, path) in enumerate(((">=", ".data.items[-1].c"), (">=", "[.data.items[].c] | max"),
                                                (">", ".data.items | last | .c"))):
         os.mkdir(f"{root}/{number}")
         run, rows = Shell(f"{root}/{number}"), []
-        for _ in range(6):
+        for turn in range(6):
             for n in range(len(rows), len(rows) + rng.randrange(7)):
-                rows.append({"c": 1 + (n // 3 if compares == ">=" else n), "id": n, "kind": rng.randrange(2)})
+                rows.append({"c": 1 + (n // 3 if compares == ">=" else 100 * turn + n // 3), "id": n, "kind": rng.randrange(2)})
             (run.folder / "rows").write_text(json.dumps(rows))
             load_wrapped(run, compares, 5, path)
             equal((SEED, path, run.said, stored(run)), (SEED, path, "", [row["kind"] for row in rows]))
@@ -79,6 +79,13 @@ def test_a_full_wrapped_page_of_one_value_stops(root):
     assert "all 10 records of a full page" in run.said, run.said
     load_wrapped(run, ">=", 50)
     equal(stored(run), list(range(1, 30)))
+
+
+def test_the_pages_after_a_cut_one_are_fetched_again(root):
+    run = Shell(root)
+    run.append("api.sh", 'seq $((SPOOL_CURSOR + 1)) 9 | xargs -rn3 | sed \'s/ /,/g; s/.*/{"items":[&]}/\'')
+    run("produce t --resume state --cursor-from '.items[-1]' --paged --jq '.items[]' -- sh api.sh")
+    equal((run.said, stored(run)), ("", list(range(1, 10))))
 
 
 def test_a_record_that_is_stored_whole_keeps_its_items(root):

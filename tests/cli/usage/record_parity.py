@@ -150,7 +150,7 @@ DOCUMENTED = [
      Difference("where, .*: default", "replay", ends([A, B]))),
     ("spool-json.7", "In consume and replay, `--strict` overrides this for `--where`",
      Difference("where, .*: strict letters", READERS, ends([A], status=5))),
-    ("spool-json.7", "With a target topic, consume and replay forward a tombstone",
+    ("spool-programs.7", "With a target topic, consume and replay forward a tombstone",
      Difference("tombstone, where", "produce", ends([A, B]))),
     ("spool-json.7", "Only produce without `--jq` can take its time from the key or a header",
      Difference("tombstone, time in key", "produce ", ends([TIMED_KEY._replace(timestamp=EVENT)]))),

@@ -223,6 +223,10 @@ Result<void> CursorRun::advance(bool is_number) {
 }
 
 Result<bool> CursorRun::admit_unparsed(std::string_view text) {
+  if (has_cut_page_) {
+    last_input_ = {};
+    return false;
+  }
   return admit_text(text, /*has_value=*/false, has_moved());
 }
 
@@ -268,8 +272,26 @@ Result<void> CursorRun::take_value(bool is_number, bool has_saved_value, std::in
   return {};
 }
 
+/// Removes the items that have `next_value_`, and sets that to the value of the others. Returns
+/// false, and changes nothing, unless the others still move the cursor.
+bool CursorRun::cut_page(WrappedPage& page) {
+  std::vector<std::string_view> others;
+  for (const auto& [text, value] : page.items)
+    if (value != next_value_) others.push_back(text);
+  std::string earlier;
+  if (!query_.extract_optional({page.with_items(others)}, earlier) || earlier == current_.value ||
+      std::ranges::count(page.items, earlier, &WrappedPage::Item::value) == 0 || earlier.empty())
+    return false;
+  std::erase_if(page.items, [&](const auto& item) { return item.value == next_value_; });
+  next_value_ = std::move(earlier);
+  return true;
+}
+
 /// Leaves out the items that are saved ties, and makes ties of the new ones at the page's value.
-Result<bool> CursorRun::admit_page(std::string_view json, const WrappedPage& page, bool is_number) {
+Result<bool> CursorRun::admit_page(std::string_view json, WrappedPage page, bool is_number) {
+  const std::size_t size = page.items.size();
+  has_cut_page_ = cuts_pages && cut_page(page);
+  has_mixed_page_ = has_mixed_page_ || has_cut_page_;
   std::vector<std::string_view> new_items;
   std::vector<std::uint64_t> new_ties;
   bool has_saved_value = false;
@@ -287,7 +309,7 @@ Result<bool> CursorRun::admit_page(std::string_view json, const WrappedPage& pag
   }
   if (has_saved_value && !saved_.ties) return too_many_ties({kStrictCursorHint, kUniqueHint});
   const bool follows_move = has_moved();
-  TRY(take_value(is_number, has_saved_value, std::ssize(page.items)));
+  TRY(take_value(is_number, has_saved_value, static_cast<std::int64_t>(size)));
   if (new_items.empty()) {
     last_input_ = {};
     ++known_records_;
@@ -297,12 +319,13 @@ Result<bool> CursorRun::admit_page(std::string_view json, const WrappedPage& pag
   if (!is_new) return false;
   for (const std::uint64_t hash : new_ties)
     add_tie(hash);
-  if (new_items.size() < page.items.size()) trimmed_page_ = page.with_items(new_items);
+  if (new_items.size() < size) trimmed_page_ = page.with_items(new_items);
   return true;
 }
 
 Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) {
   trimmed_page_.reset();
+  if (has_cut_page_) return admit_unparsed(json);
   const auto is_number = query_.extract_optional({json}, next_value_);
   if (!is_number) bad = is_number.error();
   if (!is_number || next_value_.empty()) {
@@ -311,8 +334,8 @@ Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) 
   }
   has_field_ = true;
   if (program_ != nullptr)
-    if (const auto page = WrappedPage::find(json, next_value_, query_, *program_))
-      return admit_page(json, *page, **is_number);
+    if (auto page = WrappedPage::find(json, next_value_, query_, *program_))
+      return admit_page(json, std::move(*page), **is_number);
   const bool stays = next_value_ == current_.value;
   const bool is_tie = stays && (!current_.ties || !current_.ties->empty());
   const bool follows_move = has_moved();

@@ -60,6 +60,10 @@ class CursorRun {
   CursorRun(SavedCursor saved, const JsonQuery& query, bool has_cells,
             const JsonQuery* program = nullptr);
 
+  /// Set this for --paged. A WrappedPage may end among items that share a value, so the items with
+  /// its last value are then left to the next run, and with them the rest of the output.
+  bool cuts_pages = false;
+
   /// Takes the next record, as `json`, and moves the cursor to its value at PATH if it has one.
   /// Returns true for a new record. Returns false for a repeat of a saved tie, which must be
   /// dropped. If the query fails on the record, sets `bad` to that error and leaves the cursor.
@@ -120,7 +124,7 @@ class CursorRun {
   /// Returns the cursor to save, which covers all admitted records.
   [[nodiscard]] const SavedCursor& state() const { return current_; }
   [[nodiscard]] bool has_moved() const { return moves_ > 0; }
-  [[nodiscard]] bool is_cut() const { return is_cut_; }
+  [[nodiscard]] bool is_cut() const { return is_cut_ || has_cut_page_; }
   [[nodiscard]] std::int64_t new_values() const { return moves_; }
   [[nodiscard]] std::int64_t records_with_value() const { return records_with_value_; }
   [[nodiscard]] std::int64_t new_records() const { return new_records_; }
@@ -129,8 +133,8 @@ class CursorRun {
 
  private:
   [[nodiscard]] Result<bool> admit_text(std::string_view text, bool has_value, bool follows_move);
-  [[nodiscard]] Result<bool> admit_page(std::string_view json, const WrappedPage& page,
-                                        bool is_number);
+  [[nodiscard]] Result<bool> admit_page(std::string_view json, WrappedPage page, bool is_number);
+  [[nodiscard]] bool cut_page(WrappedPage& page);
   [[nodiscard]] Result<void> take_value(bool is_number, bool has_saved_value, std::int64_t records);
   void add_tie(std::uint64_t hash);
   [[nodiscard]] Unexpected too_many_ties(Hints hints) const;
@@ -158,6 +162,7 @@ class CursorRun {
   std::string next_value_;   ///< The value of the record that is being admitted.
   RefetchedResults::Input last_input_;
   std::optional<std::string> trimmed_page_;
+  bool has_cut_page_ = false;    ///< cut_page() has left the rest of the output to the next run.
   bool has_mixed_page_ = false;  ///< The items of a WrappedPage had several values.
   std::int64_t new_records_ = 0;
   std::int64_t known_records_ = 0;       ///< The repeated ties, which were dropped.

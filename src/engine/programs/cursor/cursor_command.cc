@@ -49,6 +49,7 @@ Result<void> CursorCommand::start_run(const Sink& sink) {
   if (run_ && committed_ > 0) follows_cut_ = run_->is_cut();
   run_.emplace(std::move(saved), *options_.query, options_.has_cells,
                options_.jq ? &*options_.jq : nullptr);
+  run_->cuts_pages = options_.paged;
   committed_ = 0;
   text_.clear();
   if (process_ && started_at_ == file.input().notes) return {};
