@@ -15,6 +15,7 @@ import os
 import random
 import shutil
 import sys
+import time
 from functools import partial
 from pathlib import Path
 
@@ -89,6 +90,9 @@ class Totals(search.Search):
         for kind, options in (("printed", []), ("stored", ["-g", "users", "--to", "user-totals"])):
             peak = self.peak([self.spool, "consume", "users", *STATS, *options])
             yield self.row(f"{name}-{kind}", "MB", peak / run.MB, 0, "most", 150)
+        # The state topic is compacted in the background, which must end before the directory is removed.
+        while any(Path(self.root).glob("**/spool.due")):
+            time.sleep(0.1)
 
     def streams(self, name):
         """The elapsed time of a stored count. That of Kafka Streams leaves out the start of its JVM."""

@@ -129,8 +129,8 @@ def check_other_subjects(fixture):
         text = output(f"spool {command} -h", fixture)
         also = re.search(r"\n\nAlso: (.*\n(?: .*\n)?)All options: .*\n\Z", text)
         assert also and all(subject in also[1] for subject in subjects.split()), text
-        terms = " ".join(option_terms(output(f"spool {command} --help", fixture)))
-        assert set(re.findall(r"--[a-z-]+", also[1])) <= set(re.findall(r"--[a-z-]+", terms)), text
+        options = re.findall(r"^  +(?:-., )?(--[a-z-]+)", output(f"spool {command} --help", fixture), re.M)
+        assert set(re.findall(r"--[a-z-]+", also[1])) <= set(options), text
 
 
 def main():
