@@ -69,7 +69,9 @@ def test_each_item_of_wrapped_pages_is_stored_once(root):
                 rows.append({"c": 1 + (n // 3 if compares == ">=" else 100 * turn + n // 3), "id": n, "kind": rng.randrange(2)})
             (run.folder / "rows").write_text(json.dumps(rows))
             load_wrapped(run, compares, 5, path)
-            equal((SEED, path, run.said, stored(run)), (SEED, path, "", [row["kind"] for row in rows]))
+            equal((SEED, path, stored(run)), (SEED, path, [row["kind"] for row in rows]))
+            # With >, a row that comes later with a stored value would be missed.
+            assert run.said == "" or (compares == ">" and "records share values" in run.said), run.said
 
 
 def test_a_full_wrapped_page_of_one_value_stops(root):
