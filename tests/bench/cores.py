@@ -77,7 +77,8 @@ class Cores(search.Search):
         if os.path.getsize(self.path("out")) != os.path.getsize(sales):
             raise SystemExit("cores.py: the stage has not stored each record once")
         earlier = self.sales(5000)
-        yield self.row(f"{name}-used", "ms", *self.turns(3, *(partial(job, earlier=earlier) for job in jobs)), "ratio", 3)
+        times = self.turns(3, *(partial(job, earlier=earlier) for job in jobs))
+        yield self.row(f"{name}-used", "ms", *times, "ratio", 3)
 
     def stream(self, name):
         sales = self.sales(self.lines_count * 2)

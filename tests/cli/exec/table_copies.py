@@ -149,7 +149,8 @@ def test_a_tombstone_that_a_command_cannot_see_is_bad(root):
         run(f"topics create in a b c d {COMPACT}")
         put(run, "in", '1:{"id":1}', '2:{"id":2}', "1:NULL")
         for line in ("consume in -g a --to a --pipe 'jq -c .' --key-from .id", "consume in -g b --to b -K: --pipe cat",
-                     "replay in --to-topic c -K: --batch 5 --exec cat", "consume in -g d --to d -K: --stream --exec cat"):
+                     "replay in --to-topic c -K: --batch 5 --exec cat",
+                     "consume in -g d --to d -K: --stream --exec cat"):
             run(line, 5)
             assert "in-0 offset 2" in run.said and "tombstone" in run.said, run.said
         run("consume in -g a --to a -J --pipe 'jq -c .'")

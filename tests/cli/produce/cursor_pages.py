@@ -58,7 +58,7 @@ def load_wrapped(run, compares, size, path=".data.items[-1].c", status=0):
 
 
 def test_each_item_of_wrapped_pages_is_stored_once(root):
-    """Invariant: the topic equals the source, although pages overlap or end within a value, and most results are equal."""
+    """Invariant: the topic equals the source, although pages overlap or end within a value, and results repeat."""
     rng = random.Random(SEED)
     for number, (compares, path) in enumerate(((">=", ".data.items[-1].c"), (">=", "[.data.items[].c] | max"),
                                                (">", ".data.items | last | .c"))):
@@ -66,7 +66,8 @@ def test_each_item_of_wrapped_pages_is_stored_once(root):
         run, rows = Shell(f"{root}/{number}"), []
         for turn in range(6):
             for n in range(len(rows), len(rows) + rng.randrange(7)):
-                rows.append({"c": 1 + (n // 3 if compares == ">=" else 100 * turn + n // 3), "id": n, "kind": rng.randrange(2)})
+                cursor = 1 + (n // 3 if compares == ">=" else 100 * turn + n // 3)
+                rows.append({"c": cursor, "id": n, "kind": rng.randrange(2)})
             (run.folder / "rows").write_text(json.dumps(rows))
             load_wrapped(run, compares, 5, path)
             equal((SEED, path, stored(run)), (SEED, path, [row["kind"] for row in rows]))
