@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Checks the archive that .packaging/archive.sh has built, as an ordinary user in two roots.
 
-Each root has only glibc, BusyBox and a file of CA certificates. One has glibc 2.28, from the build's sysroot, and
+Each root has only glibc, BusyBox, bash and a file of CA certificates. One has glibc 2.28, from the build's sysroot, and
 Red Hat's path for the file; the other has this machine's glibc and Debian's path. Needs root, apt-get (to download
-BusyBox) and `tests/setup.sh tests`.
+BusyBox and bash) and `tests/setup.sh tests`.
 """
 
 import contextlib
@@ -35,7 +35,7 @@ def host(command, **options):
 class Root:
     """A directory to run shell commands in, as USER and with no variable but PATH."""
 
-    def __init__(self, path, glibc, busybox):
+    def __init__(self, path, glibc, busybox, bash):
         self.path, self.home = path, path / "home"
         for name in "bin", "dev", "etc", "home", "lib64", "proc", "tmp":
             (path / name).mkdir(parents=True)
@@ -46,6 +46,7 @@ class Root:
         shutil.copy(busybox, path / "bin")
         for applet in set(host(f"{busybox} --list").split()) - {"busybox"}:
             (path / "bin" / applet).symlink_to("busybox")
+        shutil.copy(bash, path / "bin/bash")
         (path / "etc/hosts").write_text("127.0.0.1 localhost\n")
         (path / "dev/null").touch()
         (path / "tmp").chmod(0o1777)
@@ -153,9 +154,9 @@ def check_broker(root, trusted):
                     "consume t -n 1", "off\n")
 
     with root.serve("-d log") as address:
-        # Nothing of the archive reaches a command: no variable, and no descriptor.
+        # Nothing of the archive reaches a command: no variable, and no descriptor. spool itself passes descriptor 19.
         job = "env | grep -v ^SPOOL_ | cut -d= -f1 | sort; ls /proc/self/fd"
-        plain = root.output(f"sh -c {shlex.quote(job)}")
+        plain = root.output(f"bash -c {shlex.quote('exec 19>/dev/null; ' + job)}")
         root.expect(f"spool -b {address} consume numbers -g jobs -c 1 --exec {shlex.quote(job)}", plain)
         kerberos = root.run(f"LD_DEBUG=files spool -b {address} topics list").stderr
         assert re.search(r"calling init: .*/lib/spool/sasl2/libgssapiv2", kerberos), "the Kerberos plugin is not loaded"
@@ -234,12 +235,14 @@ def main():
     with tempfile.TemporaryDirectory(prefix="spool-archive.") as directory, Moto() as s3:
         work = Path(directory)
         top = check_contents(archive, work)
-        host("apt-get -qq -o APT::Sandbox::User=root download busybox-static; dpkg-deb -x busybox*.deb busybox; "
+        host("apt-get -qq -o APT::Sandbox::User=root download busybox-static bash-static; "
+             "dpkg-deb -x busybox*.deb busybox; dpkg-deb -x bash*.deb bash; "
              "new='openssl req -x509 -newkey rsa:2048 -nodes -addext subjectAltName=IP:127.0.0.1'; "
              "$new -subj /CN=other -keyout other.key -out other.pem 2>/dev/null; "
              "$new -subj /CN=server -keyout key.pem -out cert.pem 2>/dev/null; "
              "openssl pkcs12 -export -legacy -nokeys -in cert.pem -passout pass:secret -out legacy.p12", cwd=work)
         (busybox,) = (work / "busybox").glob("**/bin/busybox")
+        (bash,) = (work / "bash").glob("**/bin/bash-static")
         proxy = FaultProxy(s3.endpoint)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(work / "cert.pem", work / "key.pem")
@@ -248,7 +251,7 @@ def main():
         for name, glibc, ca_path, compiler in (
                 ("old", old_glibc, "etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", old_compiler),
                 ("own", own_glibc, "etc/ssl/certs/ca-certificates.crt", "cc")):
-            root = Root(work / name, glibc, busybox)
+            root = Root(work / name, glibc, busybox, bash)
             for file in archive, *work.glob("*.pem"), work / "legacy.p12":
                 shutil.copyfile(file, root.home / file.name)
             ca_file = root.path / ca_path
