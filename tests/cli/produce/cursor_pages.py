@@ -12,6 +12,7 @@ import sys
 import search_path  # noqa: F401
 from harness import equal, main
 from shell import Shell, each_backend
+from side_files import versioned
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 PAGES = "produce t --resume state --cursor-from .next --paged --jq '.items[] | del(.views)'"
@@ -176,6 +177,33 @@ def test_an_accepted_page_stays_accepted(root):
     for option in "--skip-doubtful", "":
         run(job.format(option))
     equal(len(stored(run)), 19)
+
+
+def save_notes(run, *notes):
+    """Writes the resume file of a job that has read one record."""
+    (run.folder / "state").write_text(versioned(
+        "produce", 2, "source file - 0 5866493016906137600 1 -", "count 1", *(f"note {note}" for note in notes),
+        "next-producer 5866493016906137601"))
+
+
+def test_the_saved_results_of_a_page_still_load(root):
+    """As release 0.12.0 saves the items 1 and 2 of a last page."""
+    run = Shell(root)
+    save_notes(run, "cursor '.next ' ' 0", "ties 7154291172958569650",
+               "results 7154291172958569650 2 16926639223295321920 9919799624369521961")
+    publish(run, [{"id": 1}, {"id": 2}, {"id": 3}])
+    run(f"{PAGES} {FETCH}")
+    equal(stored(run), [{"id": 3}])
+
+
+def test_a_saved_acceptance_of_a_page_still_loads(root):
+    """As release 0.12.0 saves a page of ten equal records, with and without --skip-doubtful."""
+    run = Shell(root)
+    run.append("page", '{"c":1}\n' * 10)
+    notes = ["cursor '.c '1 '1 10", "ties" + " 8529721994000030403" * 10]
+    for accepted, status in ([], 5), (["tied-page"], 0):
+        save_notes(run, *notes, *accepted)
+        run("produce t --resume state --cursor-from .c --paged -- cat page", status)
 
 
 if __name__ == "__main__":

@@ -52,6 +52,21 @@ TEST(Catalogue, RoundTripWithEveryKindOfValue) {
   EXPECT_TRUE(must(parse_catalogue(format_catalogue({}), "f")).topics.empty());
 }
 
+TEST(Catalogue, ReadsTheMarkOfKeptTombstones) {
+  const std::string text = with_checksum(
+      "spool topics 1\n"
+      "topic a BVQW40VfRB2lGjkAVlMYsg 1 7 dense delete.retention.ms=+9000000000000000000\n"
+      "topic b RjE8JP8RTnGWm1zc_wLWQA 1 7 dense delete.retention.ms=+9000000000000000000 "
+      "delete.retention.ms=5\n");
+  const Catalogue read = must(parse_catalogue(text, "f"));
+  ASSERT_EQ(read.topics.size(), 2U);
+  for (const CatalogueEntry& topic : read.topics)
+    EXPECT_TRUE(topic.config.keeps_tombstones_by_default()) << topic.name;
+  EXPECT_TRUE(read.topics[0].config.values().empty());
+  EXPECT_EQ(read.topics[1].config.values().at("delete.retention.ms"), "5");
+  EXPECT_EQ(format_catalogue(read), text);
+}
+
 TEST(Catalogue, ANewerVersionIsRefusedBeforeItsChecksum) {
   const auto newer = parse_catalogue("spool topics 2\nwhatever\n", "f");
   ASSERT_FALSE(newer);

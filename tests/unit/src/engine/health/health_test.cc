@@ -47,6 +47,19 @@ TEST(JobReport, ReadsVersion1WithoutItsOptionalFields) {
     EXPECT_FALSE(JobReport::parse(bad)) << bad;
 }
 
+TEST(JobReport, ReadsTheLostFilesOfVersion1) {
+  const auto report = JobReport::parse(
+      R"({"version":1,"command":"produce","host":"h","follow":false,"group":null,"sources":[],)"
+      R"("targets":["t"],"dead_letter_topic":null,"expect_run_ms":null,"expect_result_ms":null,)"
+      R"("time":7,"run":"failed","exit_status":1,"retrying_ms":0,"last_result":3,"failed_at":7,)"
+      R"("failed_status":1,"error":"e","caught_up":false,"refused_file":null,)"
+      R"("has_had_result":true,"last_activity":7,"lost_at":7,"lost_offsets":0,"lost_files":2,)"
+      R"("summary":{"read":1,"lost":0}})");
+  ASSERT_TRUE(report);
+  EXPECT_EQ(report->lost_files, 2);
+  EXPECT_EQ(report->lost_at, TimestampMs(7));
+}
+
 TEST(JobReport, HasOnlyTheFirstLineOfItsError) {
   EXPECT_EQ(reportable_error("it failed\nhint: f -p pw"), "it failed");
   EXPECT_EQ(reportable_error("a\x1b" + std::string(900, 'b')).size(), 506U);
