@@ -233,12 +233,13 @@ Result<bool> IdentityDecision::is_same_generation(const LostFile& lost, const Fo
   const FoundFile* const at_active_path = snapshot_.at(lost.active_path);
   if (file.gone() || active.rotated() || at_active_path == nullptr) return false;
   const TrackedVerdict& verdict = verdict_of(active);
-  if (found.path != lost.path) {
-    // copytruncate leaves no trace in an empty log, but its rotations are younger than the log.
-    return verdict.at == at_active_path &&
-           (active.begun() || at_active_path->version == active.version ||
-            is_no_later(birth_of(file.version), birth_of(active.version)));
-  }
+  // copytruncate leaves no trace in an empty log, but its rotations are younger than the log.
+  const bool has_not_rotated = verdict.at == at_active_path &&
+                               (active.begun() || at_active_path->version == active.version ||
+                                is_no_later(birth_of(file.version), birth_of(active.version)));
+  if (found.path != lost.path) return has_not_rotated;
+  // The user has corrected a bad record, with an editor that replaces the file.
+  if (has_not_rotated && file.hold == TrackedFile::Hold::kBadRecord) return true;
   // A restore replaces the active log too, and renames nothing, which would advance the ctime.
   if (verdict.kind != Kind::kLost || verdict.loss != Loss::kVanished ||
       is_before(found.version.modified_ns, ctime_of(found.version)))

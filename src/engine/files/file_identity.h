@@ -13,7 +13,8 @@
 /// 2. A tracked file that rule 1 does not find is lost. Reading continues in a file that has all of
 ///    the stored text and a related name. The candidates, in order, are:
 ///    - a compressed, decompressed or rotated copy;
-///    - a new file under the old name, or under that name in the folder to which the job was moved;
+///    - a new file under the old name, or under that name in the folder to which the job was moved,
+///      unless another file's records were stored from that name in between;
 ///    - an editor's backup;
 ///    - any named file with the log's stem (`app` for app.log), if the log has a newer file.
 /// 3. A compressed, decompressed or rotated copy of a file that still exists is skipped, since the

@@ -107,6 +107,7 @@ void LostFile::remember_successor(const TrackedFile& later, const FoundFile* now
   const FileVersion& version = was_renamed(later, now) ? now->version : later.version;
   if (version.size > 0 && !is_before(succeeded_ns, version.modified_ns))
     succeeded_ns = version.modified_ns;
+  if (file->gone() && later.has_records) is_superseded = true;
 }
 
 bool LostFile::was_at_active_path() const {
@@ -288,6 +289,7 @@ FoundFile dated_as(FoundFile found, const FileVersion& other) {
 TrackedVerdict::Reason continuation_reason(const LostFile& lost, const FoundFile& found,
                                            bool was_archive) {
   using Reason = TrackedVerdict::Reason;
+  if (lost.is_superseded && found.path == lost.active_path) return Reason::kNone;
   const std::string_view plain = uncompressed_name(found.path);
   if (plain == uncompressed_name(lost.path))
     return found.path == lost.path && found.path == lost.active_path ? Reason::kNewcomer

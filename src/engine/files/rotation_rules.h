@@ -73,9 +73,12 @@ struct LostFile {
   std::optional<std::int64_t> succeeded_ns = {};
   /// The rotation number that the log's previous generation has now. This file's is one less.
   std::optional<int> predecessor_number = {};
+  /// The file is gone, and records of a later generation are stored. If its text returns to the
+  /// active path, as when an export changes back, it is newer than those records.
+  bool is_superseded = false;
 
-  /// These set `predecessor_number` and `succeeded_ns`. Call them for the log's other tracked
-  /// files, oldest first. `now` is where this scan has found that other file by its inode, or null.
+  /// These set the three members above. Call them for the log's other tracked files, oldest first.
+  /// `now` is where this scan has found that other file by its inode, or null.
   /// The neighbours are needed because the lost file's own mtime may have changed: a writer may
   /// append to a rotated file until it reopens its log.
   void remember_predecessor(const TrackedFile& earlier, const FoundFile* now);
