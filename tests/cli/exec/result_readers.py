@@ -64,14 +64,16 @@ def reader_leaves():
 
 
 def reader_takes_all_and_leaves():
-    """A stream may print its last answers before they can be committed, and then repeats them."""
+    """A stream may print its last answers before they can be committed, and then repeats them. A socket that is closed
+    before the last command has ended may have discarded results, so that job may fail and repeat them too."""
     run("seq 5 | spool produce in")
     for options, channel in itertools.product((*(p for p in PROGRAMS if "--stream" not in p), ""), CHANNELS):
         with printing(options, channel) as (job, group, output):
             equal(b"".join(output.read(1) for _ in range(10)), b"1\n2\n3\n4\n5\n")
             output.close()
-            job.wait(PATIENCE)
-            equal((options, channel, committed(group)), (options, channel, 5))
+            has_failed = job.wait(PATIENCE) != 0
+            if not (has_failed and options and channel is socket_pair):
+                equal((options, channel, committed(group)), (options, channel, 5))
 
 
 def commits_never_pass_the_reader():
