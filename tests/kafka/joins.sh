@@ -15,6 +15,8 @@ has() {
 }
 spool topics create customers -p 3 -c cleanup.policy=compact
 spool topics create orders -p 2
+# The broker learns of a new topic a moment after the controller has answered.
+eventually 30 spool consume customers orders
 # shellcheck disable=SC2016  # a jq program
 spool consume orders -f -g enrich --lookup c customers -J --to 'orders-*' \
 	--jq '{topic: "orders-\($c[.id] // "none")", value: .n}' &

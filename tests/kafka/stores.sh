@@ -19,10 +19,14 @@ feed() {
 has() {
 	[ "$(sql 'select count(*) from t')" -ge "$1" ] && [ "$(cat files/all.* 2>/dev/null | wc -l)" -ge "$2" ]
 }
+has_dead_letters() {
+	[ "$(spool consume bad | sort -u | wc -l)" -eq "$1" ]
+}
 table='consume t -g table --to-table t --db shop.db --dead-letter bad -q'
 files='consume t -g files --to-file files/all'
 sql 'create table t (n integer check (n % 100 <> 0))'
 spool topics create t -p 3
+eventually 30 spool consume t
 
 # shellcheck disable=SC2086  # lists of words
 for round in 1 2 3; do
@@ -43,7 +47,8 @@ done
 	spool $files
 }
 expect_eq '2970|2970' "$(sql 'select count(*), count(distinct n) from t')" rows
-expect_eq 30 "$(spool consume bad | sort -u | wc -l)" 'dead letters'
+# A killed worker's transaction hides later dead letters until it times out.
+eventually 90 has_dead_letters 30
 expect_eq '3000 3000' "$(cat files/all.* | wc -l) $(sort -u files/all.* | wc -l)" lines
 spool groups list -l | grep -q 'table "t"' || fail 'the group does not show its table'
 
