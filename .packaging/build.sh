@@ -36,10 +36,10 @@ configure() {
 
 configure_with_system() {
 	missing=
-	if ! first_of cmake >/dev/null || cmake --version | grep -qE ' (2|3\.(1?[0-9]|2[0-4]))\.'; then
-		missing="$missing, CMake 3.25 or later"
+	if ! first_of cmake >/dev/null || cmake --version | grep -qE 'version ([23]|4\.[0-3])\.'; then
+		missing="$missing, CMake 4.4 or later"
 	fi
-	[ -n "${CXX-}" ] || first_of clang++-19 c++ g++ clang++ >/dev/null || missing="$missing, GCC or Clang"
+	[ -n "${CXX-}" ] || first_of c++ g++ clang++ >/dev/null || missing="$missing, GCC or Clang"
 	first_of ninja ninja-build make >/dev/null || missing="$missing, Ninja or Make"
 	first_of pkg-config pkgconf >/dev/null || missing="$missing, pkg-config"
 	if [ -n "$missing" ]; then
@@ -54,7 +54,8 @@ configure_with_system() {
 	[ "$(cached CMAKE_GENERATOR)" = "$generator" ] || rm -f "$cache"
 	# Warnings are errors only with the compiler and the libraries that the tests use.
 	werror=OFF
-	if grep -qsE '^1[23]\.' /etc/debian_version && [ -z "${CC-}${CXX-}" ] && first_of clang++-19 >/dev/null; then
+	if grep -qsE '^1[23]\.' /etc/debian_version && [ -z "${CC-}${CXX-}" ] &&
+		c++ -dumpversion 2>/dev/null | grep -q '^16'; then
 		werror=ON
 	fi
 	configure -G "$generator" -DSPOOL_WERROR=$werror

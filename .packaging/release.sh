@@ -34,8 +34,7 @@ sh .packaging/setup.sh package
 rm -rf build/dist build/package/spool_*.deb
 sh .packaging/archive.sh
 sh tests/ci.sh archive
-cmake --preset release -B build/package -DBUILD_TESTING=OFF -DSPOOL_WERROR=OFF \
-	-DSPOOL_STATIC_LIBS=OFF -DSPOOL_REQUIRE_ALL=ON
+cmake --preset package
 cmake --build build/package --target spool --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
 (cd build/package && cpack)
 cp build/package/spool_*.deb build/dist

@@ -19,23 +19,20 @@ for group; do
 		packages="$packages jq python3 procps util-linux bsdutils mount dpkg-dev file openssl bash
 			bash-completion zsh fish mandoc python3-venv ca-certificates protobuf-compiler tzdata
 			strace logrotate zstd postgresql restic rsync xfsprogs btrfs-progs curl sqlite3
-			systemd-journal-remote pgbouncer lld-19"
+			systemd-journal-remote pgbouncer lld-22"
 		;;
 	lint)
-		packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc python3-venv ca-certificates"
+		packages="$packages clang-format-22 clang-tidy-22 shellcheck mandoc python3-venv ca-certificates"
 		;;
-	sanitizers) packages="$packages libclang-rt-19-dev llvm-19" ;; # the latter has the symbolizer
+	sanitizers) packages="$packages clang-22 libclang-rt-22-dev llvm-22" ;; # the latter has the symbolizer
 	kafka)
-		packages="$packages default-jre-headless maven"
-		# Debian 12's Go cannot download the toolchain that kfake needs, so that test is skipped there.
-		if ! command -v go >/dev/null && ! grep -qs '^12' /etc/debian_version; then
-			packages="$packages golang-go"
-		fi
+		command -v java >/dev/null || packages="$packages default-jre-headless"
+		command -v mvn >/dev/null || packages="$packages maven"
 		;;
 	kerberos) packages="$packages krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit" ;;
 	# Debian's npm conflicts with other vendors' nodejs packages, which include it.
 	node) command -v npm >/dev/null || packages="$packages nodejs npm" ;;
-	package) packages="$packages dpkg-dev file" ;;
+	package) packages="$packages clang-22 dpkg-dev file" ;;
 	ccache) packages="$packages ccache" ;;
 	*)
 		say "unknown group '$group'; use tests, lint, sanitizers, kafka, kerberos, node, package or ccache"

@@ -64,13 +64,10 @@ run() {
 	phase "$step tests" ctest --preset "$preset" -j "$jobs" --no-tests=error --output-log "$work/$step" "$@" ||
 		status=1
 }
-# From version 1.21, Go downloads the toolchain that go.mod asks for.
 build_kfake() {
-	case $(go env GOVERSION 2>/dev/null) in
-	'' | go1.1[0-9]* | go1.20*) return 0 ;;
-	esac
+	command -v go >/dev/null || return 0
 	export SPOOL_KFAKE="$PWD/build/kfake"
-	phase "$step kfake" env GOTOOLCHAIN=auto go build -C tests/kafka/kfake -buildvcs=false -o "$SPOOL_KFAKE"
+	phase "$step kfake" go build -C tests/kafka/kfake -buildvcs=false -o "$SPOOL_KFAKE"
 }
 run_coverage() {
 	phase "$step program" build coverage spool

@@ -29,7 +29,7 @@ case "${0##*/} $*" in
 		printf '%s:\n  Installed: (none)\n  Candidate: %s\n' "$package" "${RAFT:-0.22.1-1}"
 	done
 	;;
-'cmake --version') echo "cmake version ${CMAKE:-3.25.1}" ;;
+'cmake --version') echo "cmake version ${CMAKE:-4.4.0}" ;;
 'cmake --preset '*) case $0 in "$T"/tools/*) [ -z "$NO_LIBRARY" ] ;; esac ;;
 'cmake --build '*) mkdir -p build/release && ln -sf "$SPOOL" build/release/spool ;;
 'micromamba create '* | 'conda create '*)
@@ -66,7 +66,7 @@ build='cmake g++ ninja pkg-config'
 
 # Debian 13, as root.
 quickstart 0 "$apt $build micromamba" USER_ID=0
-has calls '^apt-get install .* clang-19 .*libraft-dev'
+has calls '^apt-get install .* libgtest-dev .*libraft-dev'
 lacks calls '^(sudo|micromamba)'
 quickstart 0 "$apt $build" INSTALLED=1
 lacks calls '^(sudo|apt)'
@@ -80,8 +80,8 @@ quickstart 0 "$apt $build" RELEASE='Debian bookworm' RAFT=0.15.0-1 BACKPORT=0.15
 has calls '^sudo rm .*libraft-backports'
 
 # Another distribution with apt.
-quickstart 0 "$apt $build" RAFT=0.22.10-1 LACKS='clang-19 lowdown'
-for package in clang-19 lowdown libraft-dev; do
+quickstart 0 "$apt $build" RAFT=0.22.10-1 LACKS='libgtest-dev lowdown'
+for package in libgtest-dev lowdown libraft-dev; do
 	has err "no usable $package"
 	lacks calls "^apt-get install .*$package"
 done
@@ -97,8 +97,8 @@ lacks calls '^apt-get'
 quickstart 0 'cmake clang++ make pkgconf conda'
 has calls '^cmake --preset .*Unix Makefiles'
 lacks calls '^conda'
-quickstart 1 'cmake make' CMAKE=3.22.1
-has err 'missing: CMake 3.25 or later, GCC or Clang, pkg-config$'
+quickstart 1 'cmake make' CMAKE=4.3.9
+has err 'missing: CMake 4.4 or later, GCC or Clang, pkg-config$'
 has err libfmt-dev
 quickstart 1 "$build" NO_LIBRARY=1
 has err 'micromamba or conda'

@@ -32,6 +32,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: sh .packaging/toolchain.sh
       - uses: actions/cache/restore@v4
         id: cache
         with:

@@ -37,6 +37,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: sh .packaging/toolchain.sh
       - run: sh tests/ci.sh ${{ matrix.step }}
 
   build:
@@ -61,7 +67,8 @@ jobs:
         run: |
           docker run --rm --privileged --init --volume "$PWD:/spool" --workdir /spool \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
-            buildpack-deps:trixie-curl sh .packaging/release.sh "$TAG"
+            buildpack-deps:trixie-curl \
+            sh -euc 'sh .packaging/toolchain.sh; sh .packaging/release.sh "$1"' sh "$TAG"
       - run: sh .packaging/publish.sh image "$TAG"
         env:
           GH_TOKEN: ${{ github.token }}

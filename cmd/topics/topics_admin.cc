@@ -289,7 +289,7 @@ Result<int> topics_alter(TopicsCall& call) {
     planned.push_back(retention.topic());
   const auto outcomes = alters ? call.admin->alter_topics(planned, change, dry_run)
                                : std::vector<Result<TopicInfo>>(planned.begin(), planned.end());
-  for (std::size_t i = 0; RetentionChange & retention : plans) {
+  for (std::size_t i = 0; RetentionChange& retention : plans) {
     const TopicInfo& topic = retention.topic();
     const Result<TopicInfo>& after = outcomes[i++];
     if (!after) {

@@ -21,29 +21,18 @@ using MutableBytes = std::span<std::byte>;
   return {reinterpret_cast<const char*>(b.data()), b.size()};
 }
 
-template <class T>
-[[nodiscard]] constexpr T byte_swap(T v) {
-  if constexpr (sizeof(T) == 1) return v;
-  if constexpr (sizeof(T) == 2)
-    return static_cast<T>(__builtin_bswap16(static_cast<std::uint16_t>(v)));
-  if constexpr (sizeof(T) == 4)
-    return static_cast<T>(__builtin_bswap32(static_cast<std::uint32_t>(v)));
-  if constexpr (sizeof(T) == 8)
-    return static_cast<T>(__builtin_bswap64(static_cast<std::uint64_t>(v)));
-}
-
 /// Reads a big-endian integer at `p`; the caller has checked that sizeof(T) bytes are there.
 template <class T>
 [[nodiscard]] inline T load_be(const std::byte* p) {
   T v;
   std::memcpy(&v, p, sizeof v);
-  if constexpr (std::endian::native == std::endian::little) v = byte_swap(v);
+  if constexpr (std::endian::native == std::endian::little) v = std::byteswap(v);
   return v;
 }
 
 template <class T>
 inline void store_be(std::byte* p, T v) {
-  if constexpr (std::endian::native == std::endian::little) v = byte_swap(v);
+  if constexpr (std::endian::native == std::endian::little) v = std::byteswap(v);
   std::memcpy(p, &v, sizeof v);
 }
 

@@ -56,7 +56,7 @@ Error Error::at(const std::string& place) const {
   return out;
 }
 
-ErrorBox::ErrorBox(Error&& error) noexcept : error_(new(std::nothrow) Error(std::move(error))) {}
+ErrorBox::ErrorBox(Error&& error) noexcept : error_(new (std::nothrow) Error(std::move(error))) {}
 
 ErrorBox::ErrorBox(const ErrorBox& other) noexcept : error_(nullptr) {
   try {

@@ -1,11 +1,10 @@
 #pragma once
 /// Results by value: every call of lib that can fail returns Result<T>.
 
+#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
-
-#include <tl/expected.hpp>
 
 namespace spool {
 
@@ -111,11 +110,11 @@ class ErrorBox {
 };
 
 /// What fail() returns. It converts to any Result.
-using Unexpected = tl::unexpected<ErrorBox>;
+using Unexpected = std::unexpected<ErrorBox>;
 
 template <class T = void>
-class [[nodiscard]] Result : public tl::expected<T, ErrorBox> {
-  using Base = tl::expected<T, ErrorBox>;
+class [[nodiscard]] Result : public std::expected<T, ErrorBox> {
+  using Base = std::expected<T, ErrorBox>;
 
  public:
   using Base::Base;

@@ -155,7 +155,7 @@ Result<void> DirLocks::take_alone(std::chrono::milliseconds wait) {
     if (!directory_lock_) continue;
     TRY_ASSIGN(const auto owner, directory_lock_->lock_holder(LockKind::kShared, 0, 0));
     if (owner) {
-      Error taken = *owned_by(*owner).value();
+      Error taken = *owned_by(*owner).error();
       taken.hints = {"stop that broker first, or choose another directory with -d"};
       return fail(std::move(taken));
     }

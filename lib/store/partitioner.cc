@@ -30,7 +30,7 @@ constexpr std::array<Name, 6> kNames{{
 std::uint32_t load_le32(const char* p) {
   std::uint32_t v = 0;
   std::memcpy(&v, p, sizeof v);
-  if constexpr (std::endian::native == std::endian::big) v = byte_swap(v);
+  if constexpr (std::endian::native == std::endian::big) v = std::byteswap(v);
   return v;
 }
 

@@ -105,7 +105,7 @@ Result<std::int64_t> present_token(Connection& server, const Login& login,
   if (answer && answer->empty()) return lifetime_ms;
   login.bearer->source.forget(token);
   Error error =
-      answer ? *refused(server, "it refused the token: " + *answer).value() : answer.error();
+      answer ? *refused(server, "it refused the token: " + *answer).error() : answer.error();
   if (error.code == Errc::kLoginRefused && age_ms > kFreshTokenMs) error.code = Errc::kUnreachable;
   for (std::size_t at = 0; token.size() > kTokenShown.size() &&
                            (at = error.context.find(token, at)) != std::string::npos;)

@@ -281,7 +281,7 @@ std::optional<Decimal> seconds_from_text(std::string_view text, bool dated) {
 
 void append_duration(std::string_view bytes, std::string& out) {
   const auto at = [&](std::size_t i) {
-    return byte_swap(load_be<std::uint32_t>(&as_bytes(bytes)[i]));
+    return std::byteswap(load_be<std::uint32_t>(&as_bytes(bytes)[i]));
   };
   out += fmt::format("P{}M{}DT{}.{:03}S", at(0), at(4), at(8) / 1000, at(8) % 1000);
 }

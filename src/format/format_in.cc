@@ -42,7 +42,7 @@ bool is_number_char(char c, bool hex, bool first) {
 template <class T>
 std::int64_t load_field(std::string_view bytes, bool little) {
   const T v = load_be<T>(as_bytes(bytes).data());
-  return static_cast<std::int64_t>(little ? byte_swap(v) : v);
+  return static_cast<std::int64_t>(little ? std::byteswap(v) : v);
 }
 
 /// Hex digits to a number; 32 and 64 bits are signed, narrower ones are not. nullopt: no digits.

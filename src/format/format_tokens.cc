@@ -115,7 +115,7 @@ void append_big(std::int64_t n, std::string& out) {
 
 template <class T>
 void append_little(std::int64_t n, std::string& out) {
-  append_big<T>(static_cast<std::int64_t>(byte_swap(static_cast<T>(n))), out);
+  append_big<T>(static_cast<std::int64_t>(std::byteswap(static_cast<T>(n))), out);
 }
 
 template <class T>

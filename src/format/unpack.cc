@@ -33,7 +33,7 @@ std::size_t width_of(char letter) {
 template <class T>
 T load(std::string_view bytes, bool little) {
   const T v = load_be<T>(as_bytes(bytes).data());
-  return little ? byte_swap(v) : v;
+  return little ? std::byteswap(v) : v;
 }
 
 void append_integer(char letter, std::string_view bytes, bool little, std::string& out) {

@@ -19,7 +19,7 @@ prints() {
 # cmake_app LINES [CMAKE-ARG..]: builds app/build/jobs in a project that finds the library by LINES.
 cmake_app() {
 	mkdir app
-	printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(app C)' "$1" \
+	printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(app C)' "$1" \
 		'add_executable(jobs ../jobs.c)' 'target_link_libraries(jobs spool::spool)' >app/CMakeLists.txt
 	shift
 	cmake -S app -B app/build -G Ninja "$@"

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../cli/common.sh"
 
 [ -n "${SPOOL_KFAKE-}" ] ||
-	skip 'SPOOL_KFAKE is not set; sh tests/ci.sh kafka runs this test if Go 1.21 or later is installed'
+	skip 'SPOOL_KFAKE is not set; sh tests/ci.sh kafka runs this test if Go 1.27 is installed'
 unset SPOOL_DIR
 
 start "$SPOOL_KFAKE" >address

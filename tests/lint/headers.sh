@@ -18,7 +18,7 @@ files 'lib/*.h' 'src/*.h' 'cmd/*.h' | while IFS= read -r header; do
 		esac
 	fi
 	printf '%s\n' "$header"
-done | python3 tests/lint/cached.py "$salt" sh -c '"$cxx" -std=c++20 -fsyntax-only -Ilib -Isrc -Icmd -include "$1" -x c++ /dev/null || {
+done | python3 tests/lint/cached.py "$salt" sh -c '"$cxx" -std=c++23 -fsyntax-only -Ilib -Isrc -Icmd -include "$1" -x c++ /dev/null || {
 		echo "$1: does not compile by itself"
 		exit 1
 	}' sh

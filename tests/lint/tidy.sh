@@ -4,7 +4,7 @@
 # and so are all unit tests.
 set -eu
 . tests/lint/common.sh
-need clang-tidy-19
+need clang-tidy-22
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
@@ -13,8 +13,7 @@ salt=$({
 	sed -n "s,$build,,g; s,$PWD,,g; s/^ *\"command\"\(.*\) -o .*/\1/p" "$build/compile_commands.json" | sort -u
 } | salt)
 export build
-# The compile commands may be GCC's; clang lacks some of its warnings, and calls what libstdc++ uses
-# itself deprecated.
+# The compile commands are GCC's, and clang lacks some of its warnings.
 # Findings go to stdout; stderr only counts the warnings that are not shown.
 # shellcheck disable=SC2016  # the inner shell expands them
 check='first=$1
@@ -23,8 +22,8 @@ check='first=$1
 		set -- "$@" "--extra-arg=-include$PWD/$file"
 		shift
 	done
-	exec clang-tidy-19 --quiet -p "$build" --extra-arg=-Wno-unknown-warning-option \
-		--extra-arg=-Wno-deprecated-declarations "$first" "$@" 2>/dev/null'
+	exec clang-tidy-22 --quiet -p "$build" --extra-arg=-Wno-unknown-warning-option \
+		"$first" "$@" 2>/dev/null'
 if [ $# -eq 0 ]; then
 	new_files '*.cc' '*.c'
 else

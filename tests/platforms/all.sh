@@ -6,16 +6,21 @@ dir=${1:?usage: tests/platforms/all.sh DIR}
 root=$(dirname "$0")/root.sh
 
 for release in bookworm trixie; do
+	sh "$root" "$release" "$dir/$release" true
+	cp "$(command -v micromamba)" "$dir/$release/usr/local/bin"
 	sh "$root" "$release" "$dir/$release" sh -euc '
+		sh .packaging/toolchain.sh
 		sh tests/quickstart.sh
 		CI=true sh tests/ci.sh all lint asan tsan kafka
-		cd build/release
+		sh .packaging/setup.sh package
+		cmake --preset package
+		cmake --build build/package -j 2
+		cd build/package
 		cpack'
 	sh "$root" "$release" "$dir/$release-package" true
-	cp "$dir/$release"/spool/build/release/spool_*.deb "$dir/$release-package/spool.deb"
+	cp "$dir/$release"/spool/build/package/spool_*.deb "$dir/$release-package/spool.deb"
 	sh "$root" "$release" "$dir/$release-package" sh tests/platforms/package.sh /spool.deb
 done
-cp "$(command -v micromamba)" "$dir/trixie/usr/local/bin"
 sh "$root" trixie "$dir/trixie" sh -euc '
 	sh .packaging/archive.sh
 	sh tests/ci.sh archive
@@ -23,8 +28,6 @@ sh "$root" trixie "$dir/trixie" sh -euc '
 sh "$root" trixie "$dir/container" mkdir -p build
 cp -rT "$dir/trixie/spool/build/dist" "$dir/container/spool/build/dist"
 sh "$root" trixie "$dir/container" sh tests/platforms/container.sh .
-sh "$root" trixie "$dir/trixie" sh -euc '
-	CC=gcc CXX=g++ cmake --preset release -B build/gcc -DBUILD_TESTING=OFF
-	cmake --build build/gcc -j 2
-	SPOOL=build/gcc/spool sh tests/cli/produce/produce_backends.sh'
-sh "$root" trixie "$dir/arm64" sh tests/platforms/arm64.sh
+sh "$root" trixie "$dir/arm64" true
+cp "$(command -v micromamba)" "$dir/arm64/usr/local/bin"
+sh "$root" trixie "$dir/arm64" sh -euc 'sh .packaging/toolchain.sh; sh tests/platforms/arm64.sh'

@@ -17,11 +17,11 @@ PRODUCT = ("cmd", "lib", "src")
 
 def lcov_of(build):
     merged = build / "all.profdata"
-    subprocess.run(["llvm-profdata-19", "merge", "-o", merged, *build.glob("profiles/*.profraw")], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "-o", merged, *build.glob("profiles/*.profraw")], check=True)
     # The test programs add the inline functions and the object files that only they use.
     others = [p for p in [*build.glob("spool_*"), build / "libspool.so"] if p.is_file() and os.access(p, os.X_OK)]
     return subprocess.check_output(
-        ["llvm-cov-19", "export", "--format=lcov", "--skip-branches", f"--instr-profile={merged}", build / "spool",
+        ["llvm-cov-22", "export", "--format=lcov", "--skip-branches", f"--instr-profile={merged}", build / "spool",
          *(f"--object={p}" for p in others)], text=True, cwd=build)
 
 
@@ -69,7 +69,7 @@ def main(build):
     unreached = "".join(f"{file}:{line}: {symbols[file, line]}\n"
                         for (file, line), hit in sorted(functions.items()) if not hit)
     listing = build / "unreached.txt"
-    listing.write_text(subprocess.check_output(["llvm-cxxfilt-19", "--no-params"], input=unreached, text=True))
+    listing.write_text(subprocess.check_output(["llvm-cxxfilt-22", "--no-params"], input=unreached, text=True))
     print(f"{listing} lists the functions that no test reached")
 
 

@@ -7,14 +7,10 @@ reports=$(mktemp -d)
 trap 'rm -rf "$reports"' EXIT
 chmod 1777 "$reports" # some tests change their user
 log=log_path=$reports/report
-# UBSan traps, by SIGILL on x86 and SIGTRAP on Arm, and ASan prints the stack.
-# Up to GCC 13 the runtime misreads a loaded library's thread-local block if it starts 16 bytes into
-# a page, and the leak check or TSan then crashes.
-ASAN_OPTIONS="intercept_tls_get_addr=0:${ASAN_OPTIONS-}"
-TSAN_OPTIONS="intercept_tls_get_addr=0:${TSAN_OPTIONS-}"
 # The default fake stacks, which detect a use after return, cause a quarter of a short command's page
 # faults. Smaller ones reuse a frame sooner.
-ASAN_OPTIONS="max_uar_stack_size_log=16:$ASAN_OPTIONS"
+ASAN_OPTIONS="max_uar_stack_size_log=16:${ASAN_OPTIONS-}"
+# UBSan traps, by SIGILL on x86 and SIGTRAP on Arm, and ASan prints the stack.
 export ASAN_OPTIONS="handle_sigill=1:handle_sigtrap=1:detect_stack_use_after_return=1:${ASAN_OPTIONS-}:$log"
 # A command may exit while one of its threads is blocked on a disk or a pipe. The exit status stays
 # the program's, so that the exception below does not fail a test.

@@ -198,7 +198,7 @@ Quorum::Quorum(World& world)
   committed_[kFoundingIndex] = {kFoundingIndex, 1, kFoundingIndex, copy_of(founder, size), "0"};
   std::free(founder);
   members_.front().files = {1, 0, committed_[kFoundingIndex], kFoundingIndex + 1, {}};
-  for (MemberId id = 0; Member & m : members_) {
+  for (MemberId id = 0; Member& m : members_) {
     m.quorum = this;
     m.id = ++id;
     start(m);
@@ -291,7 +291,7 @@ void Quorum::kill(Member& m, std::int64_t for_ms) {
   world_.after(for_ms, [this, &m] { start(m); });
   if (world_.chance(50)) return;
   // As Node::on_gone(), when the others see that its port refuses connections.
-  for (std::int64_t rank = 0; Member & other : members_)
+  for (std::int64_t rank = 0; Member& other : members_)
     if (other.memory.raft != nullptr)
       world_.after(
           std::max<std::int64_t>(m.link_to(other).busy_until - world_.ms(), 0) + 2 + 50 * rank++,

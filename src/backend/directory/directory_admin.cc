@@ -185,7 +185,7 @@ std::vector<Result<TopicInfo>> DirectoryAdmin::alter_topics(const std::vector<To
     names.push_back(topic.name);
   if (!validate_only && names.size() > 1)
     if (auto altered = store_.alter_topics(names, change)) {
-      for (std::size_t i = 0; Result<TopicInfo> & after : *altered)
+      for (std::size_t i = 0; Result<TopicInfo>& after : *altered)
         if (const TopicInfo& before = topics[i++]; after) after = free_space(before, *after);
       return std::move(*altered);
     }
@@ -220,7 +220,7 @@ Result<void> DirectoryAdmin::delete_topic(const TopicInfo& topic, bool validate_
 std::vector<Result<void>> DirectoryAdmin::delete_topics(const std::vector<TopicInfo>& topics) {
   if (topics.size() > 1)
     if (auto deleted = store_.delete_topics(topics)) {
-      for (std::size_t i = 0; Result<void> & done : *deleted)
+      for (std::size_t i = 0; Result<void>& done : *deleted)
         if (has_objects(store_, topics[i++]) && done) done = TierAdmin(store_).purge();
       return std::move(*deleted);
     }

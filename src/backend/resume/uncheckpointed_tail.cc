@@ -58,7 +58,8 @@ Result<std::vector<PartitionId>> UncheckpointedTail::add_target(const TopicInfo&
   bool widened = false;
   Bounds bounds;
   for (const PartitionId partition : topic.partitions) {
-    TRY_ASSIGN(bounds[partition], log_.bounds(topic, partition));
+    TRY_ASSIGN(const auto log, log_.bounds(topic, partition));
+    bounds.emplace(partition, log);
   }
   TRY(check_ends(topic, bounds));
   for (const auto& [partition, log] : bounds) {

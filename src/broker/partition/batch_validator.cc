@@ -1,6 +1,7 @@
 #include "broker/partition/batch_validator.h"
 
 #include <algorithm>
+#include <bit>
 
 #include <fmt/format.h>
 
@@ -28,7 +29,7 @@ bool is_portable_lz4(Bytes frame) {
                      kContentChecksum = 0x04, kDictionary = 0x01;
   constexpr std::size_t kFrameHeaderBytes = 7;
   const auto word = [&](std::size_t position) {
-    return __builtin_bswap32(load_be<std::uint32_t>(frame.data() + position));
+    return std::byteswap(load_be<std::uint32_t>(frame.data() + position));
   };
   if (frame.size() < kFrameHeaderBytes || word(0) != kMagic) return false;
   const auto has = [&](unsigned flag) { return (std::to_integer<unsigned>(frame[4]) & flag) != 0; };
@@ -69,8 +70,8 @@ const char* timestamp_violation(TimestampMs time, const BatchHeader& h,
 }
 
 /// Returns the max timestamp of the uncompressed records in `block`, or the rejection.
-tl::expected<TimestampMs, Appended> check_client_records(Bytes block, const BatchHeader& h,
-                                                         const RecordPolicy& policy) {
+std::expected<TimestampMs, Appended> check_client_records(Bytes block, const BatchHeader& h,
+                                                          const RecordPolicy& policy) {
   const auto summary = summarize_records(block, h);
   if (summary && summary->lower_bound >= policy.earliest && summary->newest <= policy.latest &&
       (summary->all_have_keys || !policy.require_keys) && !misuses_append_time(h, policy))
@@ -104,7 +105,7 @@ tl::expected<TimestampMs, Appended> check_client_records(Bytes block, const Batc
                   index < h.count ? fmt::format("record {} of the batch is malformed", index)
                                   : "extra bytes follow the last record of the batch");
   if (out.error == ErrorCode::kNone) return newest;
-  return tl::make_unexpected(std::move(out));
+  return std::unexpected(std::move(out));
 }
 
 /// Validates the records, and corrects the header in both `batch` and `header`. Sets `takes_long`

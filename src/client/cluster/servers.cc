@@ -122,7 +122,7 @@ Result<void> check_tls_part(const Settings& settings,
       names.front(),
       fmt::format("property {}: {}", fmt::join(names, " or "), loaded.error().summary()),
       loaded.error().hints);
-  return names.size() == 1 ? fail(settings.locate(*error.value())) : error;
+  return names.size() == 1 ? fail(settings.locate(*error.error())) : error;
 }
 
 }  // namespace
@@ -138,7 +138,7 @@ Result<void> check_security(const Settings& settings) {
         settings.locate(*bad_property("sasl.mechanism",
                                       "property sasl.mechanism must be PLAIN, SCRAM-SHA-256, "
                                       "SCRAM-SHA-512, OAUTHBEARER, AWS_MSK_IAM or GSSAPI")
-                             .value()));
+                             .error()));
   if (!security.tls) return {};
   TRY(check_tls_part(settings, {"ssl.ca."}));
   TRY(check_tls_part(settings, {"ssl.crl."}));

@@ -128,7 +128,7 @@ class Translator {
   void note_origin(const std::string& name, const std::string& target) {
     if (name == target) return;
     std::erase_if(origins_, [&](const auto& origin) { return origin.first == target; });
-    origins_.emplace_back(target, given_.locate(*bad_property(name, name + ": ").value()).context);
+    origins_.emplace_back(target, given_.locate(*bad_property(name, name + ": ").error()).context);
   }
 
   /// Replaces a number that only Java allows with the nearest one that both clients take.

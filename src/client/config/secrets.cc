@@ -203,7 +203,7 @@ Result<void> expand_placeholders(Settings& settings,
       return fail(settings.locate(
           *bad_property(name, fmt::format("property {}: {}", name, value.error().summary()),
                         value.error().hints)
-               .value()));
+               .error()));
     out.set(name, std::move(*value));
   }
   out.origins = std::move(settings.origins);

@@ -239,7 +239,7 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
       hint = "give each property its own line or -X";
     }
     return fail(options_.settings.locate(
-        *bad_property(name, fmt::format("property {}: {}", name, reason), {hint}).value()));
+        *bad_property(name, fmt::format("property {}: {}", name, reason), {hint}).error()));
   };
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{

@@ -107,7 +107,7 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers,
     for (PartitionReader* reader : readers)
       reader->fetcher->expect(reader->start, std::min(reader->until, reader->fetcher->last_stable),
                               Access::kScan);
-    for (std::int32_t number = 0; PartitionReader * reader : readers)
+    for (std::int32_t number = 0; PartitionReader* reader : readers)
       TRY(scan_partition(reader, number++));
     if (!race) break;
     TRY_ASSIGN(const auto extended, race->read_on(unselected + keyless));

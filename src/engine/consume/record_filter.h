@@ -38,7 +38,7 @@ class RecordFilter {
   /// bad, as when --where fails on its value, and names no partition or offset. A tombstone is
   /// never bad. An error of Errc::kUsage blames the expression instead of the record, and must end
   /// the command.
-  using Outcome = tl::expected<bool, BadRecord>;
+  using Outcome = std::expected<bool, BadRecord>;
   /// Applies all tests to a record of the partition `at`.
   [[nodiscard]] Outcome test(const RecordView& record, const TopicPartition& at) const {
     if (!filters_) return true;

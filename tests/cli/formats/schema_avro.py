@@ -244,7 +244,7 @@ class Generator(random.Random):
              lambda v: "Infinity" if v == math.inf else v),
             ("string", self.text, str),
             ("bytes", lambda: self.randbytes(self.randrange(9)), b64),
-            (fixed(scale), lambda: self.randbytes(scale), b64),
+            (fixed(scale + 1), lambda: self.randbytes(scale + 1), b64),
             ({**ENUM, "name": f"E{next(SERIAL)}"}, lambda: self.choice("AB"), str),
             (logical(self.choice(("bytes", fixed(16))), "decimal", precision=38, scale=scale),
              lambda: Decimal(f"{self.integer(120) | 1}e-{scale}"), "{:f}".format),
