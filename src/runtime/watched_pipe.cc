@@ -12,6 +12,7 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "runtime/output.h"
 #include "runtime/write_all.h"
 
 namespace spool {
@@ -39,7 +40,10 @@ WatchedPipe::WatchedPipe(std::atomic<std::int64_t>& written, std::function<void(
 
 WatchedPipe::Reader WatchedPipe::reader() {
   const std::lock_guard guard(reader_mutex_);
-  const std::unique_lock exact(pipe_mutex_, std::try_to_lock);
+  std::unique_lock exact(pipe_mutex_, std::try_to_lock);
+  // A reader can take the last record and leave before the write has returned. No write blocks
+  // then, and this look may be the last.
+  if (!exact && stdout_is_closed()) exact.lock();
   if (const std::int64_t taken = exact ? written_ - bytes_in_pipe() : 0; taken > reader_.taken)
     reader_ = {taken, reader_.taken, steady_ms()};
   reader_.has_last = reader_.taken == written_ && reader_.taken > last_record_;

@@ -57,6 +57,20 @@ def test_a_reader_that_leaves_loses_nothing(root):
         assert (case[-2:] == (0, count)) == (handled == count), case
 
 
+def test_a_reader_that_leaves_with_the_last_record_commits_all(root):
+    """On one core, the reader often takes the last record before spool's write has returned."""
+    spool(root, "produce", "t", input=b"x\n" * 3000)
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(cores)})
+    try:
+        for n in range(40):
+            job = start(root, "t", "-g", f"g{n}", "-u")
+            handle(job, 3000, 512)
+            equal((n, leave(job), committed(root, f"g{n}")), (n, 0, 3000))
+    finally:
+        os.sched_setaffinity(0, cores)
+
+
 def test_the_last_record_counts_under_follow_once_the_reader_stays(root):
     spool(root, "produce", "t", input=b"1\n2\n3\n")
     job = start(root, "t", "-g", "dies", "-f")

@@ -310,7 +310,7 @@ ConsumeEnding ConsumeLoop::shut_down(Result<void> done) {
   if (stop_error && done && !output_.failed()) done = fail(*stop_error);
   // A reader may leave with the last record, before the loop has noticed that it is the last.
   if (output_.pipe() != nullptr && group_.commit == CommitRule::kWritten && !options_.follow &&
-      subscription_.all_finished() && !subscription_.expects_partitions())
+      subscription_.all_delivered() && !subscription_.expects_partitions())
     stdout_closed_ = false;
   ConsumeEnding end{.done = std::move(done),
                     .written = !output_.failed(),
