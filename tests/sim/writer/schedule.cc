@@ -150,8 +150,11 @@ void Schedule::feed_follower(std::int64_t& busy_ms) {
     });
   };
   if (!plan_.trickle || runs_ > 0) {
-    for (int i = world_.pick(0, 4); i > 0; --i)
-      later(world_.pick<std::int64_t>(0, busy_ms), world_.pick(1, 6));
+    for (int i = world_.pick(0, 4); i > 0; --i) {
+      // Compilers evaluate arguments in different orders, and a seed must mean one schedule.
+      const auto ms = world_.pick<std::int64_t>(0, busy_ms);
+      later(ms, world_.pick(1, 6));
+    }
     return;
   }
   // A replay looks at the clock once in 256 records.
