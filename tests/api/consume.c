@@ -18,19 +18,20 @@ int main(int argc, char** argv) {
   char reset[32];
   (void)snprintf(group, sizeof group, "group=%s", argv[6]);
   (void)snprintf(reset, sizeof reset, "reset=%s", argv[8]);
-  const char* const settings[] = {group, reset, NULL};
-  spool_dir* dir = NULL;
-  spool_reader* reader = NULL;
+  const char* const settings[] = {group, reset, nullptr};
+  spool_dir* dir = nullptr;
+  spool_reader* reader = nullptr;
   checked(spool_open(getenv("SPOOL_DIR"), SPOOL_READ_WRITE, &dir));
-  checked(spool_reader_open(dir, argv[2], (int32_t)strtol(argv[4], NULL, 10), settings, &reader));
-  const spool_record* record = NULL;
+  checked(spool_reader_open(dir, argv[2], (int32_t)strtol(argv[4], nullptr, 10), settings,
+                            &reader));
+  const spool_record* record = nullptr;
   int status = 0;
   for (int result = 0; (result = spool_read(reader, 0, &record)) != SPOOL_END;) {
     /* Like the command, it reads on after a loss, and fails at the end. */
     if (result == SPOOL_ERROR && status == 0) {
       status = 1;
     } else if (checked(result) == SPOOL_OK) {
-      const char* const value = record->value.data != NULL ? record->value.data : "";
+      const char* const value = record->value.data != nullptr ? record->value.data : "";
       printf("%" PRId64 " %.*s\n", record->offset, (int)record->value.size, value);
     }
   }

@@ -73,7 +73,7 @@ def pace_error(spool, timestamps, speed, to_topic):
             times = [int(line) / 1000 if to_topic else time.perf_counter() for line in child.stdout]
         runs.append([abs(at - times[0] - (due - timestamps[0]) / 1000 / speed)
                      for at, due in zip(times, timestamps, strict=True)])
-    return max(map(min, *runs))
+    return max(map(min, *runs, strict=True))
 
 
 def rows(spool):

@@ -17,16 +17,16 @@ static sqlite3_stmt* insert;
 
 static void require(int holds) {
   if (holds) return;
-  fprintf(stderr, "library: failed: %s\n", db != NULL ? sqlite3_errmsg(db) : spool_errmsg());
+  fprintf(stderr, "library: failed: %s\n", db != nullptr ? sqlite3_errmsg(db) : spool_errmsg());
   exit(1);
 }
 
 static void sql(const char* statements) {
-  require(sqlite3_exec(db, statements, NULL, NULL, NULL) == SQLITE_OK);
+  require(sqlite3_exec(db, statements, nullptr, nullptr, nullptr) == SQLITE_OK);
 }
 
 static void add(const char* line, size_t size) {
-  if (db == NULL) {
+  if (db == nullptr) {
     const spool_record record = {.value = {line, size}};
     require(spool_append(writer, "t", SPOOL_ANY_PARTITION, &record) == SPOOL_OK);
     return;
@@ -37,7 +37,7 @@ static void add(const char* line, size_t size) {
 }
 
 static void end_batch(void) {
-  if (db == NULL)
+  if (db == nullptr)
     require(spool_flush(writer) == SPOOL_OK);
   else
     sql("COMMIT; BEGIN");
@@ -47,7 +47,7 @@ static void add_lines(const char* path, long batch) {
   struct stat file;
   const int fd = open(path, O_RDONLY);
   require(fd >= 0 && fstat(fd, &file) == 0);
-  const char* line = mmap(NULL, (size_t)file.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+  const char* line = mmap(nullptr, (size_t)file.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
   require(line != MAP_FAILED);
   const char* const end = line + file.st_size;
   for (long n = 1; line < end; n++) {
@@ -61,7 +61,7 @@ static void add_lines(const char* path, long batch) {
 static void read_all(spool_dir* dir, long count) {
   spool_reader* reader;
   const spool_record* record;
-  require(spool_reader_open(dir, "t", SPOOL_ALL_PARTITIONS, NULL, &reader) == SPOOL_OK);
+  require(spool_reader_open(dir, "t", SPOOL_ALL_PARTITIONS, nullptr, &reader) == SPOOL_OK);
   while (spool_read(reader, 0, &record) == SPOOL_OK)
     count--;
   require(count == 0);
@@ -70,11 +70,11 @@ static void read_all(spool_dir* dir, long count) {
 
 int main(int argc, char** argv) {
   require(argc >= 4);
-  const long number = strtol(argv[argc - 1], NULL, 10);
+  const long number = strtol(argv[argc - 1], nullptr, 10);
   if (strcmp(argv[1], "sqlite") == 0) {
     require(sqlite3_open(argv[2], &db) == SQLITE_OK);
     sql("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; CREATE TABLE t(value BLOB); BEGIN");
-    require(sqlite3_prepare_v2(db, "INSERT INTO t VALUES(?)", -1, &insert, NULL) == SQLITE_OK);
+    require(sqlite3_prepare_v2(db, "INSERT INTO t VALUES(?)", -1, &insert, nullptr) == SQLITE_OK);
     add_lines(argv[3], number);
     sqlite3_finalize(insert);
     return sqlite3_close(db);
@@ -84,7 +84,7 @@ int main(int argc, char** argv) {
   if (strcmp(argv[1], "read") == 0) {
     read_all(dir, number);
   } else {
-    require(spool_writer_open(dir, NULL, &writer) == SPOOL_OK);
+    require(spool_writer_open(dir, nullptr, &writer) == SPOOL_OK);
     add_lines(argv[3], number);
     require(spool_writer_close(writer) == SPOOL_OK);
   }

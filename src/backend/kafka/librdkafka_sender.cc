@@ -55,8 +55,7 @@ Result<TopicInfo> metadata_by_librdkafka(remote::Client& client, const std::stri
 class LibrdkafkaSender final : public Sender {
  public:
   LibrdkafkaSender(KafkaBackend& backend, const ProducerOptions& options,
-                   std::string transactional_id)
-      : Sender(backend, options, std::move(transactional_id)) {}
+                   std::string transactional_id);
 
   Result<void> open() override;
   std::shared_ptr<remote::Session> session() const override { return session_; }
@@ -230,6 +229,10 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
   std::size_t limit_ = 0;  ///< of a batch
   bool has_zstd_ = false;
 };
+
+LibrdkafkaSender::LibrdkafkaSender(KafkaBackend& backend, const ProducerOptions& options,
+                                   std::string transactional_id)
+    : Sender(backend, options, std::move(transactional_id)) {}
 
 remote::Producer::Options LibrdkafkaSender::producer_options() {
   remote::Producer::Options out;

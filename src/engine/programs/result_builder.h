@@ -45,11 +45,7 @@ class ResultBuilder {
   enum class Pass : std::uint8_t { kValidate, kAdd };
 
   explicit ResultBuilder(RunnerContext& context)
-      : routes(context),
-        warnings(context),
-        context_(context),
-        rules_(context.rules),
-        output_(context.output) {}
+      : routes(context), warnings(context), rules_(context.rules), output_(context.output) {}
 
   ResultRoutes routes;
   ResultWarnings warnings;
@@ -142,7 +138,6 @@ class ResultBuilder {
   void drop_dead_letter_headers(ProducerRecord& record);
   [[nodiscard]] bool hides_tombstone(const ResultOrigin& origin) const;
 
-  RunnerContext& context_;
   const RunnerOptions& rules_;
   ProgramOutput& output_;
   FramingOptions framing_;

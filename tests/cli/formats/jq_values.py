@@ -97,7 +97,7 @@ def test_decimals_agree_with_python(root):
         other = rand.choice([expression(depth - 1), (f"({literal:f})", [literal] * len(rows))])
         left, right = rand.sample([(text, values), other], 2)
         sign, apply = rand.choice([("+", operator.add), ("-", operator.sub), ("*", operator.mul)])
-        return f"({left[0]} {sign} {right[0]})", list(map(apply, left[1], right[1]))
+        return f"({left[0]} {sign} {right[0]})", list(map(apply, left[1], right[1], strict=True))
 
     rows = [{name: number(scale) for name, scale in scales.items()} for _ in range(50)]
     run(f"produce in {AVRO}", text="\n".join(json.dumps(row, default="{:f}".format) for row in rows))
