@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Files that are replaced under their name: an export that changes back, and a corrected rotation.
+"""Files that are replaced under their name: an export that changes back, a corrected rotation, an empty file.
 
 $SPOOL_SEED chooses the exports."""
 
@@ -47,6 +47,26 @@ def test_a_bad_record_is_corrected_after_its_rotation(root):
     replace(run.folder / "app.log.1", '{"id":1}\n{"id":2}\n')
     run(job)
     equal(run("consume t --jq .id"), ["1", "2", "3"])
+
+
+def test_a_state_from_before_an_empty_file_was_replaced_stores_nothing_twice(root):
+    run = Shell(root)
+    job = "produce t app.log --resume state"
+    state = run.folder / "state"
+    run.append("app.log", "")
+    run(job)
+    earlier = state.read_text()
+    replace(run.folder / "app.log", "1\n2\n")
+    run(job)
+    state.write_text(earlier)
+    run.append("app.log", "3\n")
+    run(job)
+    equal(run("consume t"), ["1", "2", "3"])
+    state.write_text(earlier)
+    replace(run.folder / "app.log", "other\n")
+    run(job, 4)
+    run(f"{job} --resend-doubtful")
+    equal(run("consume t"), ["1", "2", "3", "other"])
 
 
 if __name__ == "__main__":
