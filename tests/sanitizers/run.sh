@@ -19,9 +19,11 @@ export TSAN_OPTIONS="report_thread_leaks=0:exitcode=0:${TSAN_OPTIONS-}:$log"
 "$@"
 status=$?
 
-# LeakSanitizer's helper outlives a process that is killed during the leak check, and says so.
+# LeakSanitizer's helper outlives a process that is killed during the leak check, and says so. Its
+# probe of ptrace sometimes warns too. A leak check that cannot run reports a fatal error instead.
 find "$reports" -type f -exec sed -i -E \
-	'/^==[0-9]+==(Unable to get registers from thread|Running thread .* was not suspended)/d' {} +
+	-e '/^==[0-9]+==(Unable to get registers from thread|Running thread .* was not suspended)/d' \
+	-e '/^==[0-9]+==(WARNING: ptrace appears to be blocked|Child exited with signal)/d' {} +
 
 # One exception. Since 3.4, OpenSSL's hash table publishes keys with atomics that TSan cannot see in
 # an uninstrumented library (OpenSSL issue 26647). That shows as a race in which libcrypto itself
