@@ -33,7 +33,7 @@ def events(rand, count=12, bad=True):
 
 def snapshot(run):
     """A broker writes its files when it likes, so it is asked for its topics and groups instead."""
-    served = "-b" in run.where
+    served = run.server is not None
     paths = [p for p in run.folder.rglob("*") if not (served and p.is_relative_to(run.folder / "log"))]
     state = {(p, p.stat().st_mtime_ns, p.is_file() and p.read_bytes()) for p in paths}
     if served:
