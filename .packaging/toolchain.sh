@@ -44,5 +44,7 @@ rm -f "$top/gcc/lib/libzstd.so"
 echo "$top/runtime" >/etc/ld.so.conf.d/00-spool-toolchain.conf
 ldconfig
 # Clang and clang-tidy take the same C++ library.
+vendor=unknown
+[ "$arch" != x86_64 ] || vendor=pc
 mkdir -p /usr/lib/llvm-22/bin
-echo --gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")" >"/usr/lib/llvm-22/bin/$arch-pc-linux-gnu.cfg"
+echo --gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")" >"/usr/lib/llvm-22/bin/$arch-$vendor-linux-gnu.cfg"
