@@ -33,6 +33,8 @@ for name in cc c++ gcc g++; do
 	chmod +x "/usr/local/bin/$name"
 done
 ln -sf "$top"/cmake/bin/cmake "$top"/cmake/bin/cpack "$top"/cmake/bin/ctest "$top/python/bin/python3" /usr/local/bin
+# Python trusts the system's CA certificates, as Debian's does, so that pip works behind a proxy.
+ln -sf /etc/ssl/certs/ca-certificates.crt "$top/python/ssl/cert.pem"
 
 # Programs find the compiler's runtime libraries before Debian's, but not the zlib and zstd that its
 # own tools use.
