@@ -107,6 +107,24 @@ def test_the_hint_redrives_a_dead_letter(root):
         assert "produce them to their job's input" in run.said, run.said
 
 
+def test_the_hint_for_a_missing_key_drops_no_record_as_a_duplicate(root):
+    for run in each_backend(prepare(root)):
+        put(run, "t", '{"id":1}', '{"n":1}', '{"id":1}', '{"n":2}', options="--partitions 2 -p 0")
+        put(run, "t", '{"id":2}', '{"n":3}', options="-p 1")
+        put(run, "u", '{"id":2}', '{"n":4}')
+        job = "consume t u -g g --jq 'select($state == null)' --to out"
+        run(f"{job} --by .id", 5)
+        quiet(run, job + re.search(r"write( --by .*)", run.said)[1])
+        equal(sorted(run("consume out")), ['{"id":1}', '{"id":2}', '{"n":1}', '{"n":2}', '{"n":3}', '{"n":4}'])
+
+
+def test_a_table_or_file_takes_a_second_stage(root):
+    run = Shell(prepare(root))
+    for target in "--to-table t --db shop.db", "--to-file out/%F.jsonl":
+        run(f"consume t -g g --by .k {target}", 2)
+        assert "a second consume" in run.said and "--peek" not in run.said, run.said
+
+
 def test_offsets_that_do_not_fit_have_a_way_on(root):
     for run in each_backend(prepare(root)):
         put(run, "t", 1, 2, 3)
