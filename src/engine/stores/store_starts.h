@@ -63,6 +63,8 @@ class StoreStarts final : CommitObserver {
                                            const std::vector<TopicInfo>& topics);
   [[nodiscard]] Result<std::optional<PositionMove>> move_of(const Plan& plan);
   [[nodiscard]] std::string reset_command(std::string_view topic, std::string_view how) const;
+  [[nodiscard]] std::string reset_command(const TopicPartition& at, Offset to) const;
+  [[nodiscard]] std::string reset_to_saved(std::string_view topic) const;
 
   SinkContext& sink_;
   const std::string& group_;

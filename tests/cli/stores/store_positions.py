@@ -60,6 +60,26 @@ def test_resets(root):
         equal((db.load("t"), rows(db)), ("", [1, 2, 3]))
 
 
+def test_moved_folder_continues_after_its_own_records(root):
+    """The group has read as far as the moved folder, but further than the earlier copy."""
+    for db in on_each_backend(root):
+        job = "consume t -g t --to-file {}/%F.jsonl"
+        feed(db, 1, options="--partitions 2 -p 0")
+        feed(db, 2, options="-p 1")
+        db(job.format("out"))
+        shutil.copytree(db.folder / "out", db.folder / "copy")
+        feed(db, 3, options="-p 1")
+        db(job.format("out"))
+        (db.folder / "out").rename(db.folder / "moved")
+        feed(db, 4, options="-p 0")
+        for name in "moved", "copy":
+            db(job.format(name), 4)
+            db.follow_hint()
+            db(job.format(name))
+            stored = [line for path in (db.folder / name).glob("*.jsonl") for line in path.read_text().split()]
+            equal((db.said, sorted(stored)), ("", [f'{{"n":{n}}}' for n in (1, 2, 3, 4)]))
+
+
 def test_restored_database_is_filled_up(root):
     for db in on_each_backend(root):
         db.sql("create table t (n integer)")
