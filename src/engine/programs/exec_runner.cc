@@ -379,7 +379,7 @@ Result<void> ExecRunner::start_jobs() {
     TRY_ASSIGN(const bool entered, poison_pills_.enter(id, partition.jobs.front().at));
     if (entered) find_runnable(id, partition, runnable);
   }
-  std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->serial; });
+  std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->turn(); });
   if (job_cache_ != nullptr) {
     std::set<int> ids;
     for (const auto& [job, id] : runnable)
@@ -670,7 +670,8 @@ Result<void> ExecRunner::collect() {
         remember_end(id, partition, job);
       }
       if (job.stage == Stage::kWaiting) context_.retries.check(job.attempts(), now);
-      if (job.stage == Stage::kWaiting && job.due_ms > now) ++partition.retrying;
+      if ((job.stage == Stage::kWaiting && job.due_ms > now) || job.is_postponed())
+        ++partition.retrying;
       if (job.stage == Stage::kUnparsed) keep_first_error(validate_output(id, partition, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;

@@ -44,14 +44,22 @@ struct QueuedJob : ExecJob {
     due_ms = steady_ms() + delay_ms;
   }
   [[nodiscard]] bool running() const { return stage == Stage::kRunning; }
+  /// Returns whether the command has asked to try later, which it may do for ever.
+  [[nodiscard]] bool is_postponed() { return stage == Stage::kWaiting && attempts().waits > 0; }
+  /// Returns the job's place among the runnable jobs. Older jobs run first, but a postponed job
+  /// queues again each time, or enough of them would keep all later jobs from running.
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> turn() {
+    return {is_postponed() ? due_ms : created_ms, serial};
+  }
   /// Returns what the running command reads on its standard input.
   [[nodiscard]] std::string_view text() const { return csv_input.empty() ? input() : csv_input; }
 
   const std::int64_t serial;  ///< Jobs are numbered as they are created, across all partitions.
+  const std::int64_t created_ms = steady_ms();
   Stage stage = Stage::kNew;
   /// This is when a delay ends. In kNew it is when the job was created, and in kRunning when the
   /// run began.
-  std::int64_t due_ms = steady_ms();
+  std::int64_t due_ms = created_ms;
   std::unique_ptr<Process> command;  ///< This is the process of the latest run, with its output.
   std::size_t bytes_written = 0;     ///< The command has been given so much of text().
   /// The job's number of records when it was last looked up among the kept jobs of an earlier run.
@@ -85,7 +93,7 @@ class PartitionJobs {
   std::deque<QueuedJob> jobs;  ///< It holds all jobs in offset order, including finished ones.
   /// These are the unfinished jobs that wait for no key, by serial. Only they may run.
   std::map<std::int64_t, QueuedJob*> unblocked;
-  std::size_t retrying = 0;  ///< So many of the unblocked jobs are waiting out a retry delay.
+  std::size_t retrying = 0;  ///< So many unblocked jobs wait out a retry delay, or are postponed.
   std::size_t bytes = 0;     ///< This is the estimated memory of `jobs`, which limits read-ahead.
   std::int64_t finished_records = 0;  ///< The finished jobs in `jobs` have so many records.
   std::int64_t last_started = 0;      ///< This is the highest serial that has been started.

@@ -10,7 +10,8 @@ from harness import Server, equal, eventually, main
 from shell import Shell
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
-CALL = 'read n kind; echo $n >>tried; [ $kind = good ] && [ ! -e down ] || exit 75; echo $n >>done'
+CALL = ('read n kind; echo $n >>tried; [ $kind != slow ] || sleep 0.1; '
+        '[ $kind = good ] && [ ! -e down ] || exit 75; echo $n >>done')
 
 
 class Queue:
@@ -64,6 +65,17 @@ def test_a_row_of_bad_jobs_is_passed(root):
     queue.load(["bad", "good"])
     queue.await_good_jobs()
     equal(queue.said.read_text().count("assuming an outage"), 1)
+
+
+def test_retries_that_are_always_due_take_turns_with_new_jobs(root):
+    """A slow job fails after longer than its longest retry delay, so some retry could always run."""
+    for partitions in 1, 9:
+        queue = Queue(f"{root}/{partitions}", partitions, "1ms")
+        queue.load(["slow", "good"] * 8)
+        queue.await_good_jobs()
+        queue.load(["good"] * 4)
+        queue.await_good_jobs()
+        queue.stop()
 
 
 def test_any_history(root):
