@@ -1,6 +1,9 @@
 /// The compiled part of fmt, taken from its headers, which replaces libfmt.so. FMT_HEADER_ONLY
 /// would compile it again in every file.
 
+// Clang 22 rejects the compile-time checks of fmt 10's own format strings, so they are turned off.
+#define FMT_CONSTEVAL
+
 #include <fmt/format-inl.h>
 
 FMT_BEGIN_NAMESPACE

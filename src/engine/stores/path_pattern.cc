@@ -1,11 +1,12 @@
 #include "engine/stores/path_pattern.h"
 
+#include <array>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <glob.h>
 
 #include <climits>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/percent_encoding.h"
@@ -146,8 +147,13 @@ Result<void> PathPattern::append_field(const JsonQuery& field, const JsonInput& 
 }
 
 std::string PathPattern::file_of(std::string_view stem, std::int64_t commit_ms) const {
-  return fmt::format("{}.{:%Y%m%dT%H%M%S}.{:03}Z{}", stem, fmt::gmtime(commit_ms / 1000),
-                     commit_ms % 1000, suffix_);
+  const std::time_t seconds = commit_ms / 1000;
+  std::tm utc{};
+  ::gmtime_r(&seconds, &utc);
+  std::array<char, 32> time{};
+  const std::size_t size = std::strftime(time.data(), time.size(), "%Y%m%dT%H%M%S", &utc);
+  return fmt::format("{}.{}.{:03}Z{}", stem, std::string_view(time.data(), size), commit_ms % 1000,
+                     suffix_);
 }
 
 bool PathPattern::has_files() const {

@@ -2,7 +2,6 @@
 
 #include <ctime>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/encoding.h"
@@ -56,10 +55,13 @@ void simplify_integer(std::string& text) {
     text = n->whole.empty() ? "0" : (n->is_negative ? "-" : "") + n->whole;
 }
 
-/// `fraction` is empty, or a dot and digits.
-std::string utc_text(std::int64_t seconds, std::string_view fraction) {
-  return fmt::format("{:%Y-%m-%d %H:%M:%S}{}+00", fmt::gmtime(static_cast<std::time_t>(seconds)),
-                     fraction);
+/// `fraction` is empty, or a dot and digits. The year has four digits, which strftime(3) would not
+/// give an early one.
+std::string utc_text(std::time_t seconds, std::string_view fraction) {
+  std::tm utc{};
+  ::gmtime_r(&seconds, &utc);
+  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}{}+00", utc.tm_year + 1900, utc.tm_mon + 1,
+                     utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec, fraction);
 }
 
 /// Rewrites seconds, milliseconds, microseconds or nanoseconds since 1970. As for --timestamp-from,
