@@ -1,6 +1,7 @@
 #include "backend/kafka/input_notes.h"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/format.h>
 #include <xxhash.h>
@@ -34,8 +35,10 @@ std::vector<std::string> list_input_notes(Fs& fs, const std::string& folder) {
 }
 
 /// Returns the note as a copy that is compared with `job`. It is nullopt if the note is unreadable,
-/// or is about other topics.
-std::optional<CheckpointCopy> read_input_note(const std::string& path, const ResumeFile& job) {
+/// or is about other topics. `is_outdated` is asked first, because the comparison reads the input.
+std::optional<CheckpointCopy> read_input_note(
+    const std::string& path, const ResumeFile& job,
+    const std::function<bool(const JobFile&)>& is_outdated) {
   const auto text = read_file(job.fs(), path);
   auto state = parse_resume_state(text.value_or(""), path, job.options.kind);
   if (!state) return std::nullopt;
@@ -45,6 +48,7 @@ std::optional<CheckpointCopy> read_input_note(const std::string& path, const Res
   // Without an ID, nothing tells a topic from one of that name on another cluster.
   std::erase_if(out.file.targets, [](const auto& target) { return !target.second; });
   if (!shares_target(out.file, job.options, job.options.transactional_label)) return std::nullopt;
+  if (is_outdated(out.file)) return std::nullopt;
   out.overlap = overlap_with_job(out, *state, job.options);
   return out;
 }
@@ -109,16 +113,24 @@ class InputNote final : public CheckpointReplica {
 Result<void> check_input_notes(
     const std::string& folder, ResumeFile& file,
     const std::function<Result<TopicInfo>(const std::string&)>& find_topic) {
+  std::map<std::string, Result<TopicInfo>> topics;
   const auto topic_id = [&](const std::string& name) -> Result<std::optional<Uuid>> {
-    TRY_ASSIGN(const TopicInfo topic, find_topic(name));
-    return topic.id;
+    if (!topics.contains(name)) topics.emplace(name, find_topic(name));
+    const Result<TopicInfo>& topic = topics.at(name);
+    if (!topic) return fail(topic.error());
+    return topic->id;
+  };
+  const std::string& target = file.options.transactional_label;
+  // A job without a fixed target would ask for the topics of every note, so it compares first.
+  const auto is_outdated = [&](const JobFile& noted) {
+    return !target.empty() && !file.options.accepts_new_topics &&
+           !has_current_target(noted, file.options, target, topic_id).value_or(true);
   };
   CheckpointSearch search{absolute_resume_path(file.options)};
   for (const std::string& path : list_input_notes(file.fs(), folder)) {
-    auto note = read_input_note(path, file);
+    auto note = read_input_note(path, file, is_outdated);
     if (!note || note->overlap == JobOverlap::kOtherInput) continue;
-    TRY_ASSIGN(const bool applies, has_current_target(note->file, file.options,
-                                                      file.options.transactional_label, topic_id));
+    TRY_ASSIGN(const bool applies, has_current_target(note->file, file.options, target, topic_id));
     if (applies) search.copies.push_back(std::move(*note));
   }
   TRY_ASSIGN(const bool adopted, act_on_choice(choose_checkpoint(search), file));
