@@ -1,5 +1,6 @@
 #include "engine/stores/sql_value.h"
 
+#include <algorithm>
 #include <ctime>
 
 #include <fmt/format.h>
