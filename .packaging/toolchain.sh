@@ -45,7 +45,7 @@ done
 rm -f "$top/gcc/lib/libzstd.so"
 echo "$top/runtime" >/etc/ld.so.conf.d/00-spool-toolchain.conf
 ldconfig
-# Clang and clang-tidy take the same C++ library.
+# Clang takes the same C++ library. clang-tidy does not read this file, and takes Debian's.
 vendor=unknown
 [ "$arch" != x86_64 ] || vendor=pc
 mkdir -p /usr/lib/llvm-22/bin
