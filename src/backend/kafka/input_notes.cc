@@ -35,7 +35,8 @@ std::vector<std::string> list_input_notes(Fs& fs, const std::string& folder) {
 }
 
 /// Returns the note as a copy that is compared with `job`. It is nullopt if the note is unreadable,
-/// or is about other topics. `is_outdated` is asked first, because the comparison reads the input.
+/// is about other topics, or `is_outdated` because its topic was deleted. The comparison comes
+/// last, because it reads the job's input.
 std::optional<CheckpointCopy> read_input_note(
     const std::string& path, const ResumeFile& job,
     const std::function<bool(const JobFile&)>& is_outdated) {
@@ -121,7 +122,8 @@ Result<void> check_input_notes(
     return topic->id;
   };
   const std::string& target = file.options.transactional_label;
-  // A job without a fixed target would ask for the topics of every note, so it compares first.
+  // A job with one fixed target needs one request to rule out the notes of deleted topics. Any
+  // other job would need a request for each noted topic, so it compares its input first.
   const auto is_outdated = [&](const JobFile& noted) {
     return !target.empty() && !file.options.accepts_new_topics &&
            !has_current_target(noted, file.options, target, topic_id).value_or(true);

@@ -56,8 +56,8 @@ void simplify_integer(std::string& text) {
     text = n->whole.empty() ? "0" : (n->is_negative ? "-" : "") + n->whole;
 }
 
-/// `fraction` is empty, or a dot and digits. The year has four digits, which strftime(3) would not
-/// give an early one.
+/// Returns a time in UTC as SQL text. `fraction` is empty, or a dot and digits. The year is padded
+/// to four digits, which strftime(3) does not do.
 std::string utc_text(std::time_t seconds, std::string_view fraction) {
   std::tm utc{};
   ::gmtime_r(&seconds, &utc);
