@@ -116,6 +116,17 @@ def interrupted(which):
         fail(f"{which.name}: {values(target)}")
 
 
+def shows_progress():
+    """A replay that never waits may end before its first progress line."""
+    with open("progress", "w+b") as said, subprocess.Popen(
+            [SPOOL, "replay", "far", "--speed", "1", "--progress", "always", "--to-topic", "shown"],
+            stderr=said) as child:
+        try:
+            wait_for("a progress line", lambda: b" records, " in os.pread(said.fileno(), 4096, 0))
+        finally:
+            child.terminate()
+
+
 def reader_leaves():
     child = subprocess.Popen([SPOOL, "replay", "far", "-q"], stdout=subprocess.PIPE,
                              stderr=subprocess.PIPE)
@@ -155,10 +166,7 @@ def main():
         reader_leaves()
         times_out()
         odd_times()
-        done = spool("replay", "far", "--speed", "100000000", "--progress", "always", "--to-topic",
-                     "shown")
-        if b" records, " not in done.stderr:
-            fail(f"--progress said {done.stderr!r}")
+        shows_progress()
         pace(1, 1500, rng)
         pace(10, 15000, rng)
         pace(0.5, 600, rng)
