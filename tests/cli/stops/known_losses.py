@@ -36,6 +36,9 @@ def started(line):
     with subprocess.Popen(["sh", "-c", f"exec {line} 2>err"], env=environment()) as job:
         try:
             yield job
+        except AssertionError as error:
+            error.add_note(f"status {job.poll()}: {Path('err').read_text()}")
+            raise
         finally:
             job.kill()
 
