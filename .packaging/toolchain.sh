@@ -7,6 +7,8 @@ set -eu
 . "$(dirname "$0")/packages.sh"
 top=/opt/spool-toolchain
 multiarch=$arch-linux-gnu
+# conda-forge's linker does not look in Debian's folders for what a shared library needs.
+link_path=-Wl,-rpath-link,$top/runtime:/usr/lib/$multiarch
 
 # install_from_conda NAME PACKAGE: each package gets a prefix of its own, so that the libraries of
 # the others are not in the compiler's search path.
@@ -28,7 +30,7 @@ for name in cc c++ gcc g++; do
 	cat >"/usr/local/bin/$name" <<-END
 		#!/bin/sh
 		exec $top/gcc/bin/$conda_target-$driver --sysroot=/ -idirafter /usr/include/$multiarch \\
-			-B/usr/lib/$multiarch -Wl,-rpath-link,$top/runtime:/usr/lib/$multiarch "\$@"
+			-B/usr/lib/$multiarch $link_path "\$@"
 	END
 	chmod +x "/usr/local/bin/$name"
 done
@@ -45,8 +47,10 @@ done
 rm -f "$top/gcc/lib/libzstd.so"
 echo "$top/runtime" >/etc/ld.so.conf.d/00-spool-toolchain.conf
 ldconfig
-# Clang takes the same C++ library. clang-tidy does not read this file, and takes Debian's.
+# Clang takes the same C++ library and linker. clang-tidy does not read this file, and takes
+# Debian's library.
 vendor=unknown
 [ "$arch" != x86_64 ] || vendor=pc
 mkdir -p /usr/lib/llvm-22/bin
-echo --gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")" >"/usr/lib/llvm-22/bin/$arch-$vendor-linux-gnu.cfg"
+echo --gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")" "$link_path" \
+	>"/usr/lib/llvm-22/bin/$arch-$vendor-linux-gnu.cfg"
