@@ -123,7 +123,7 @@ def check_sections(fixture):
 def check_other_subjects(fixture):
     """-h ends with the subjects that it has no room for, and the options that it names exist."""
     for command, subjects in (("", "Avro cursors totals tables files"),
-                              ("produce", "Avro Protobuf cursors --columns --record-start"),
+                              ("produce", "Avro Protobuf cursors --columns --record-start --timestamp-from"),
                               ("consume", "Avro Protobuf totals duplicates joins tables files"),
                               ("replay", "Avro Protobuf --groups")):
         text = output(f"spool {command} -h", fixture)
