@@ -49,12 +49,14 @@ report() {
 		WARNING: ThreadSanitizer: data race (pid=1)
 		  Read of size 4 at 0x7b10 by thread T1:
 		    #0 $1 interceptors.inc:1 (libtsan.so.2+0x1)
-		    #1 <null> <null> ($2+0x1)
+		    #1 $1 interceptors.inc:2 (libtsan.so.2+0x2)
+		    #2 <null> <null> ($2+0x1)
 
 		  Previous write of size 4 at 0x7b10 by main thread:
 		    #0 memcpy interceptors.inc:1 (libtsan.so.2+0x1)
 		    #1 <null> <null> (libcrypto.so.3+0x1)
 		==================
+		ThreadSanitizer: reported 1 warnings
 	END
 	# shellcheck disable=SC2016  # the inner shell expands it
 	run sh "$runner" sh -c 'cp report "${TSAN_OPTIONS##*log_path=}.1"'

@@ -27,7 +27,7 @@ find "$reports" -type f -exec sed -i -E \
 
 # One exception. Since 3.4, OpenSSL's hash table publishes keys with atomics that TSan cannot see in
 # an uninstrumented library (OpenSSL issue 26647). That shows as a race in which libcrypto itself
-# makes both accesses, one of them by memcmp.
+# makes both accesses, one of them by memcmp. TSan's wrapper of a call may have several frames.
 find "$reports" -type f -exec awk '
 	function finish() {
 		if (text != "" && !(text ~ /ThreadSanitizer: data race/ && accesses == 2 && compares)) {
@@ -38,10 +38,11 @@ find "$reports" -type f -exec awk '
 		accesses = compares = 0
 	}
 	FNR == 1 || /^=+$/ { finish() }
-	/^=+$/ { next }
+	/^=+$/ || /^ThreadSanitizer: reported [0-9]+ warnings$/ { next }
 	{ text = text $0 "\n" }
 	/ of size [0-9]+ at 0x[0-9a-f]+ by / { access = NR }
 	NR == access + 1 { callee = $2 }
+	NR == access + 2 && /\(libtsan\.so/ { access++ }
 	NR == access + 2 && /\(libcrypto\.so/ {
 		accesses++
 		compares += callee ~ /memcmp$/
