@@ -10,6 +10,11 @@ from hints import broker, main, run, values
 OFTEN = ("-c", "log.retention.check.interval.ms=20")
 
 
+def log_start(topic):
+    """Does not read records, since consume fails if retention deletes them meanwhile."""
+    return json.loads(run(f"spool topics describe {topic} -J -d served").out)[0]["start_offset"]
+
+
 def records_stay():
     with broker(*OFTEN) as address:
         for topic in "kept", "limited":
@@ -19,11 +24,12 @@ def records_stay():
             assert described["effective_configs"]["retention.ms"] == {"value": "-1", "source": "default"}, described
         # A check takes the topics by name, so it has passed the other one too.
         run(f"spool topics alter limited -c retention.ms=7d -y -b {address}")
-        eventually("retention", lambda: not values("limited", "-d served"))
+        eventually("retention", lambda: log_start("limited") == 3)
     assert not run("spool produce kept --value 4 -d served").err
     assert len(values("kept", "-d served")) == 4
     with broker(*OFTEN, "-c", "log.retention.hours=168"):
-        eventually("Kafka's week", lambda: values("kept", "-d served") == ["4"])
+        eventually("Kafka's week", lambda: log_start("kept") == 3)
+    assert values("kept", "-d served") == ["4"]
 
 
 main(records_stay)
