@@ -33,9 +33,9 @@ Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
 
 /// Runs `change`, which gives the group these offsets, as a move that can be undone. Without
 /// `changes` it deletes all offsets. `owner` is that of the new offsets.
-Result<void> change_undoably(Admin& admin, const std::string& group, std::string command,
-                             const std::vector<OffsetChange>* changes, OffsetOwner owner,
-                             const std::function<Result<void>()>& change) {
+Result<void> change_undoably(Admin& admin, AffectedStages& stages, const std::string& group,
+                             std::string command, const std::vector<OffsetChange>* changes,
+                             OffsetOwner owner, const std::function<Result<void>()>& change) {
   const auto fetched = admin.fetch_offsets(group);
   // ACLs may allow the change but not this look. After any other error the old offsets would be
   // lost.
@@ -63,22 +63,22 @@ Result<void> change_undoably(Admin& admin, const std::string& group, std::string
     entry.metadata = restorable_metadata(record.offsets.at(at).metadata);
   }
   PlannedMove move(admin, group, std::move(command), console());
-  if (fetched)
-    TRY(move.prepare(std::move(before), std::move(after), owner, PlannedMove::Point::kOptional));
+  if (fetched) TRY(move.prepare(std::move(before), after, owner, PlannedMove::Point::kOptional));
   auto done = change();
   move.finish(done);
   if (done && !fetched)
     console().warning(fmt::format("the change of group '{}' cannot be undone: {}", group,
                                   fetched.error().summary()));
-  return done;
+  return done ? stages.report_change(group, record, after) : done;
 }
 
 }  // namespace
 
-int delete_groups(Admin& admin, const std::vector<std::string>& names, bool if_exists) {
+int delete_groups(Admin& admin, AffectedStages& stages, const std::vector<std::string>& names,
+                  bool if_exists) {
   const auto delete_one = [&](const std::string& name) -> Result<void> {
     TRY_ASSIGN(const auto lock, admin.lock_idle_group(name));
-    return change_undoably(admin, name, kDeleteGroupCommand, nullptr, OffsetOwner::kUnknown,
+    return change_undoably(admin, stages, name, kDeleteGroupCommand, nullptr, OffsetOwner::kUnknown,
                            [&] { return admin.delete_group(name); });
   };
   int result = status::kOk;
@@ -91,7 +91,7 @@ int delete_groups(Admin& admin, const std::vector<std::string>& names, bool if_e
   return of_several(result, names.size());
 }
 
-Result<int> delete_offsets(Admin& admin, const std::string& name,
+Result<int> delete_offsets(Admin& admin, AffectedStages& stages, const std::string& name,
                            const std::vector<TopicChoice>& topics) {
   std::set<std::string> topic_names;
   for (const TopicChoice& choice : topics)
@@ -101,8 +101,8 @@ Result<int> delete_offsets(Admin& admin, const std::string& name,
   OffsetUpdate update;
   for (const auto& [at, value] : offsets)
     update.changes.push_back({at, std::nullopt, ""});
-  TRY(change_undoably(admin, name, "groups delete-offsets", &update.changes, OffsetOwner::kUnknown,
-                      [&] { return admin.alter_offsets(name, update); }));
+  TRY(change_undoably(admin, stages, name, "groups delete-offsets", &update.changes,
+                      OffsetOwner::kUnknown, [&] { return admin.alter_offsets(name, update); }));
   return status::kOk;
 }
 
@@ -116,8 +116,8 @@ Result<int> export_group(Admin& admin, const std::string& name,
   return print_out(out);
 }
 
-Result<int> copy_group(Admin& admin, const std::string& from, const std::string& to,
-                       const std::vector<TopicChoice>& topics) {
+Result<int> copy_group(Admin& admin, AffectedStages& stages, const std::string& from,
+                       const std::string& to, const std::vector<TopicChoice>& topics) {
   if (from == to)
     return report_error(
         {Errc::kUsage, 0, fmt::format("group '{}' cannot be copied to itself", from)});
@@ -134,7 +134,7 @@ Result<int> copy_group(Admin& admin, const std::string& from, const std::string&
   std::erase_if(update.topics, [&](const TopicInfo& t) { return !copied.contains(t.name); });
   const OffsetOwner owner =
       OffsetOwnership::of_group(admin, from).owner_of(restorable_offsets(offsets));
-  TRY(change_undoably(admin, to, "groups copy", &update.changes, owner,
+  TRY(change_undoably(admin, stages, to, "groups copy", &update.changes, owner,
                       [&] { return admin.alter_offsets(to, update); }));
   return status::kOk;
 }

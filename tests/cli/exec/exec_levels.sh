@@ -39,7 +39,7 @@ for round in 1 2; do
 	seq -f %01000g 6000 | spool produce large
 	run spool consume large -g short --batch 10000 -j 2 --pipe 'wc -l'
 	if [ "$round" = 1 ]; then expect_err_has 'to bound its memory'; else expect_ok; fi
-	run spool consume keyed -g quiet --to results --batch 2 --exec cat -q
+	run spool consume keyed -g quiet --to quiet-results --batch 2 --exec cat -q
 	expect_ok
 done
 
