@@ -214,8 +214,10 @@ class Stress:
         for topic, child in retriers.items():
             last = {f"last.{topic}.{i}" for i in range(100)}
             self.await_printed(topic, last)
-            if not last <= self.check_retrier(topic, child):
-                self.fail(f"consume -f --retry {topic} did not print what was written last")
+            if missed := last - self.check_retrier(topic, child):
+                with open(os.path.join(self.root, f"{topic}.err"), encoding="ascii") as err:
+                    self.fail(f"consume -f --retry {topic} did not print {len(missed)} of the last {len(last)} "
+                              f"records, and said:\n{err.read()[-2000:]}")
         for name in os.listdir(self.environ["SPOOL_DIR"]):
             path = os.path.join(self.environ["SPOOL_DIR"], name)
             if os.path.isdir(path) and name.rsplit("-", 1)[0] not in TOPICS:
