@@ -27,7 +27,7 @@ CASES = {
     "streams2": (stream_time(2, 1700000000000, bytes(4)), ["consume t -o end"], UNKNOWN_TIME),
     "twice": (stream_time(2, -1, bytes(4)), ["consume t -p 1 -c 1", "consume t"], UNKNOWN_TIME),
     "other": ('{"checkpoint": 7}', ["consume t --exec cat"], ""),
-    "stage": ("checkpoint", ["consume t --to out"], "spool.to=out spool.at="),
+    "stage": ("checkpoint", ["consume t --to out"], "spool.to=out spool.stage=02cc5d05 spool.at="),
     "empty": ("", ["consume t"], "spool.at="),
     "ours": ("spool.at=1", ["consume t -p 1 -c 1", "consume t"], "spool.at="),
     "copied": (base64.b64encode(b"spool replay").decode(), ["consume t"], "spool.at="),

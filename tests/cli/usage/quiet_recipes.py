@@ -194,8 +194,11 @@ def check_compacted_topic(place):
         writer = pool.submit(write)
         try:
             # Different pages use one group name for different jobs, but a stage needs its group for itself.
-            recipes = [re.sub(r" -g (\S+)", rf" -g \1-{n}", text) if " --to " in text else text
-                       for n, text in enumerate(reading_recipes())]
+            # A recipe that only adds --dead-letter is the same stage.
+            numbers, recipes = {}, []
+            for text in reading_recipes():
+                n = numbers.setdefault(text.split("--dead-letter")[0].rstrip(" \\\n"), len(numbers))
+                recipes.append(re.sub(r" -g (\S+)", rf" -g \1-{n}", text) if " --to " in text else text)
             said = [recipe + shell.stderr_of(recipe) for recipe in recipes * 3]
         finally:
             done.set()

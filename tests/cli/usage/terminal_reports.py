@@ -70,8 +70,8 @@ def test_copies_end_with_a_count(root):
             shown = screen(root, *command)
             assert shown.endswith(f"spool: {count}\n"), shown
         equal(screen(root, *replay), "a\nb\nc\n")
-        equal(screen(root, *stage, "quiet", "-q"), "")
-        equal(piped(*stage, "piped").stderr + piped(*replay).stderr, "")
+        equal(screen(root, *stage, "quiet", "--grep", "a", "-q"), "")
+        equal(piped(*stage, "piped", "--grep", "b").stderr + piped(*replay).stderr, "")
 
 
 def test_healthy_commands_add_no_needless_lines(root):
@@ -133,7 +133,7 @@ def test_a_header_name_in_a_format_is_reported(root):
 def test_a_stage_into_fewer_partitions_is_silent(root):
     for at in locations(root):
         piped(*at, "produce", "t", "--partitions", "3", "-p", "0", stdin="a\n")
-        for group, options in ("new", "--stream --exec cat"), ("a", "--stream --exec cat"), ("b", ""):
+        for group, options in ("new", "--stream --exec cat"), ("a", "--stream --exec /bin/cat"), ("b", ""):
             said = piped(*at, "consume", "t", "-g", group, "--to", "one", *options.split()).stderr
             assert not said, (options, said)
 
