@@ -11,7 +11,7 @@ OFTEN = ("-c", "log.retention.check.interval.ms=20")
 
 
 def log_start(topic):
-    """Does not read records, since consume fails if retention deletes them meanwhile."""
+    """Returns the log start offset. Polling with consume would fail if retention deleted records meanwhile."""
     return json.loads(run(f"spool topics describe {topic} -J -d served").out)[0]["start_offset"]
 
 
