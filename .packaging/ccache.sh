@@ -1,14 +1,17 @@
 #!/bin/sh
-# Usage: ccache.sh SOURCE-DIR COMPILER [ARG...]
+# Usage: ccache.sh SOURCE-DIR CMAKE-COMPILER-ID COMPILER [ARG...]
 # Compiles through ccache if it is installed. Deciding here rather than in CMake keeps the command
 # lines the same, so that installing ccache does not rebuild everything.
-source_dir=$1
-shift
+source_dir=$1 compiler_id=$2
+shift 2
 command -v ccache >/dev/null || exec "$@"
 # No path of this clone is part of a cache key, so other clones get hits. The sloppiness allows
 # precompiled headers.
 export CCACHE_BASEDIR="$source_dir" CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS='-fmacro-prefix-map=*'
 export CCACHE_SLOPPINESS=pch_defines,time_macros
+# ccache guesses the compiler from its file name, which a wrapper script hides. For an unknown
+# compiler, a precompiled header depends on the times of its files, so no new clone would get a hit.
+[ "$compiler_id" != GNU ] || export CCACHE_COMPILERTYPE=gcc
 
 # Clang's precompiled headers contain the paths of their clone. So they are cached for that clone
 # alone, and the files that use one depend on a checksum of its text instead.
