@@ -143,10 +143,11 @@ Result<bool> Cursor::open_segment() {
     if (!bases) return fail(bases.error());
     if (bases->empty()) {
       TRY_ASSIGN(const Offset promised, promised_end());
+      // The folder may belong to a later topic of this name, whose first segment is still to come.
+      if (place_.confirm) TRY(place_.confirm());
       if (promised <= next_) return false;
       // The first segment may have been written since the listing.
       if (!std::exchange(listed_twice, true)) continue;
-      if (place_.confirm) TRY(place_.confirm());
       damage_ = Damage{base_, 0, promised};
       return fail(Errc::kCorrupt,
                   fmt::format("'{}' is damaged: it holds no segment; offsets {} to {} are missing",

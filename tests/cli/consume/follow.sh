@@ -110,3 +110,21 @@ spool produce again --value y
 finish "$pid" 20
 expect_status 3
 expect_err_has "topic 'again' has no partition 2; it has 1"
+
+# A follower that wakes when the next topic of that name has a folder, but no segment yet.
+spool produce replaced --value old
+start spool consume replaced -f --retry >waited 2>err
+eventually 20 lines waited 1
+eventually 30 idle "$pid"
+kill -STOP "$pid"
+eventually 20 threads_in_state "$pid" T
+spool topics delete replaced -y 2>deleting
+spool topics create replaced
+mkdir -p "$SPOOL_DIR/replaced-0"
+kill -CONT "$pid"
+eventually 20 grep -q "topic 'replaced' was deleted" err
+spool produce replaced --value new
+eventually 20 lines waited 2
+kill -TERM "$pid"
+finish "$pid" 20
+expect_status 143
