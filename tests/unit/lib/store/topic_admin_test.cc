@@ -223,8 +223,10 @@ TEST_F(TopicAdminTest, AFolderThatCannotBeRenamedGoesFileByFile) {
     if (done) {
       EXPECT_EQ(append(*open, {"b"}).error().code, Errc::kDeleted);
       EXPECT_EQ(stream.next().error().code, Errc::kDeleted);
-    } else {
+    } else if (overlay.stat(segment_path(place.dir, Offset(0), kLogSuffix))) {
       EXPECT_EQ(must(stream.next()), RecordStream::Step::kEnd) << nth;
+    } else {
+      EXPECT_EQ(stream.next().error().code, Errc::kDeleted) << nth;
     }
     failing.heal();
     (void)q->create("t");
