@@ -8,7 +8,7 @@ bool RecordIterator::parse_headers(VarintReader& in, std::int64_t count) {
   for (std::int64_t i = 0; i < count; ++i) {
     HeaderView header;
     header.name = as_text(in.take(in.varint()));
-    header.value = nullable(in);
+    read_nullable(in, header.value);
     if (!in.ok()) return false;
     headers_.push_back(header);
   }

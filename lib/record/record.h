@@ -87,7 +87,8 @@ class RecordIterator {
   [[nodiscard]] bool ok() const { return ok_; }
 
  private:
-  [[nodiscard]] bool parse() {
+  /// The readers stay in registers only while no call gets their address.
+  [[nodiscard, gnu::flatten]] bool parse() {
     VarintReader outer(at_, end_);
     const std::int64_t length = outer.varint();
     const Bytes body = outer.take(length);
@@ -98,12 +99,16 @@ class RecordIterator {
     VarintReader in(body.data() + 1, body.data() + body.size());  // one byte of unused attributes
     const std::int64_t timestamp_delta = in.varint();
     const std::int64_t offset_delta = in.varint();
-    record_.key = nullable(in);
-    record_.value = nullable(in);
+    read_nullable(in, record_.key);
+    read_nullable(in, record_.value);
     const std::int64_t header_count = in.varint();
     headers_.clear();
     record_.headers = &headers_;
-    if (header_count != 0 && !parse_headers(in, header_count)) return false;
+    if (header_count != 0) {
+      VarintReader copy = in;
+      if (!parse_headers(copy, header_count)) return false;
+      in = copy;
+    }
     std::int64_t timestamp = 0;
     if (!in.ok() || in.left() != 0 || offset_delta <= offset_delta_ ||
         offset_delta > last_offset_delta_ ||
@@ -153,13 +158,15 @@ class RecordIterator {
     return (low & 0x7f) | (std::to_integer<std::uint32_t>(*at++) << 7);
   }
   /// A length of -1 is null; below that is malformed and makes the reader fail.
-  [[nodiscard, gnu::always_inline]] static std::optional<std::string_view> nullable(
-      VarintReader& in) {
+  /// GCC would copy a returned optional through the stack, with loads that wait for its stores.
+  [[gnu::always_inline]] static void read_nullable(VarintReader& in,
+                                                   std::optional<std::string_view>& out) {
     const std::int64_t length = in.varint();
-    if (length == -1) return std::nullopt;
-    return as_text(in.take(length));
+    if (length == -1) return out.reset();
+    const std::string_view text = as_text(in.take(length));
+    out.emplace(text.data(), text.size());
   }
-  [[nodiscard]] bool parse_headers(VarintReader& in, std::int64_t count);
+  [[nodiscard, gnu::noinline]] bool parse_headers(VarintReader& in, std::int64_t count);
 
   const std::byte* current_ = nullptr;
   const std::byte* at_;

@@ -13,10 +13,12 @@ struct TypedBuffer {
 };
 /// The keys and values of two decoders, and a result of --jq. A new buffer replaces the oldest.
 thread_local std::array<TypedBuffer, 5> typed_buffers;
+thread_local bool has_typed_buffers = false;  ///< Most jobs have no schema.
 
 }  // namespace
 
 void set_json_type(const std::string& json, const std::shared_ptr<const JsonType>& type) {
+  has_typed_buffers = true;
   auto& all = typed_buffers;
   auto* slot = std::ranges::find(all, &json, &TypedBuffer::owner);
   if (slot == all.end()) {
@@ -32,7 +34,8 @@ void set_json_type(const std::string& json, const std::shared_ptr<const JsonType
 }
 
 const std::shared_ptr<const JsonType>& find_json_type(std::string_view json) {
-  static const std::shared_ptr<const JsonType> none;
+  static constinit const std::shared_ptr<const JsonType> none;
+  if (!has_typed_buffers) return none;
   for (const TypedBuffer& buffer : typed_buffers)
     if (buffer.text.data() == json.data() && buffer.text.size() == json.size() && !json.empty())
       return buffer.type;

@@ -52,6 +52,10 @@ struct Scope {
 [[nodiscard]] bool evaluate(Run& run, const Node& node, const Item& in, const Scope* scope,
                             Emit emit);
 
+/// Evaluates a node with Node::is_single without continuations. It needs no scope, and gives no
+/// path.
+[[nodiscard]] bool evaluate_single(Run& run, const Node& node, const Value& in, Value& out);
+
 /// The evaluation of one node on one input.
 struct Call {
   Run& run;
@@ -67,7 +71,9 @@ struct Call {
   /// The same for results that are looked at, and not only passed on.
   template <class Each>
   [[nodiscard]] bool values(std::size_t operand, const Value& input, const Each& each) const {
-    if (const Node& n = *node.operands[operand]; n.op == Op::kLiteral) return each(n.literal);
+    const Node& n = *node.operands[operand];
+    if (n.op == Op::kLiteral) return each(n.literal);
+    if (Value only; n.is_single) return evaluate_single(run, n, input, only) && each(only);
     return items(operand, {input}, [&](const Item& result) {
       const Value value = run.parsed(result.value);
       return !run.error && each(value);

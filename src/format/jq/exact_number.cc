@@ -56,19 +56,24 @@ bool ExactNumber::parse(std::string_view text) {
   // The zero of 0.5 does not count, so that every exact number is read back as it was written.
   std::size_t at = text.starts_with("0.") ? 1 : 0;
   const bool skips_zero = at > 0;
-  Wide whole = 0;
   int count = 0;
   int point = -1;
-  for (; at < text.size() && count < kExactNumberDigits; ++at) {
-    if (const int digit = text[at] - '0'; digit >= 0 && digit <= 9) {
-      whole = whole * 10 + digit;
-      ++count;
-    } else if (text[at] == '.' && point < 0) {
-      point = count;
-    } else {
-      break;
+  const auto read_digits = [&](auto whole, int most) {
+    for (; at < text.size() && count < most; ++at) {
+      if (const int digit = text[at] - '0'; digit >= 0 && digit <= 9) {
+        whole = whole * 10 + digit;
+        ++count;
+      } else if (text[at] == '.' && point < 0) {
+        point = count;
+      } else {
+        break;
+      }
     }
-  }
+    return whole;
+  };
+  constexpr int kShortDigits = 18;  // These need no arithmetic of 128 bits.
+  Wide whole = read_digits(std::int64_t{0}, kShortDigits);
+  if (count == kShortDigits) whole = read_digits(whole, kExactNumberDigits);
   if (count == 0 && !skips_zero) return false;
   digits_ = is_negative ? -whole : whole;
   scale_ = static_cast<std::int8_t>(point < 0 ? 0 : count - point);
@@ -108,7 +113,7 @@ char* ExactNumber::write(char* out) const {
   if (!is_exact()) return fmt::format_to(out, "{}", static_cast<double>(value()));
   if (digits_ < 0) *out++ = '-';
   const Wide size = digits_ < 0 ? -digits_ : +digits_;
-  std::array<char, kTextBytesMax> buffer{};
+  std::array<char, kTextBytesMax> buffer;
   char* const begin = buffer.data();
   const char* end =
       size <= INT64_MAX

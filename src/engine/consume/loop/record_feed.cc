@@ -222,6 +222,19 @@ void RecordFeed::deliver(ConsumedPartition& p, bool bulk, bool may_match) {
   }
 }
 
+/// The reader learns its position from the next record, so the caller must go on to that one.
+void RecordFeed::offer_run(ConsumedPartition& p) {
+  RecordIterator* const rest = p.rest_of_batch();
+  const bool is_first_reading = p.record().offset + 1 >= std::max(p.counted, p.overridden + 1);
+  if (rest == nullptr || tables || !p.record().value || !is_first_reading) return;
+  RecordRun run{p.at(), *rest, context_.filter.where()};
+  sink_.take_run(p, run);
+  context_.counters().count_read(run.taken + run.filtered);
+  context_.counters().filter(run.filtered);
+  if (run.taken > 0) p.delivered = run.after_taken;
+  if (run.filtered > 0) p.counted = run.after_filtered;
+}
+
 void RecordFeed::note_activity() {
   if (std::exchange(has_input_, false)) context_.activity_ms = steady_ms();
 }
@@ -287,6 +300,9 @@ Result<void> RecordFeed::lend_to_pool(ConsumedPartition& p) {
 
 Result<void> RecordFeed::read_turns() {
   if (pool_) pool_->begin_round();
+  // Only totals take runs, and only if --where is the whole filter.
+  const bool offers_runs = group_.aggregate && !options_.schemas.any() &&
+                           (!context_.filter.filters() || context_.filter.has_only_where());
   for (;;) {
     const auto next = source_.next();
     if (!next && !sink_.end_turn()) is_stopped = true;
@@ -300,6 +316,8 @@ Result<void> RecordFeed::read_turns() {
     } else if (pool_ && !is_skipping_ && p.between_batches() &&
                pool_->pays_off(p, std::ssize(p.record().value.value_or("")))) {
       TRY(lend_to_pool(p));
+    } else if (bulk && offers_runs) {
+      offer_run(p);
     }
   }
 }

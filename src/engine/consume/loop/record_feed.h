@@ -90,6 +90,7 @@ class RecordFeed final : RecordSource<ConsumedPartition>::Owner {
   [[nodiscard]] bool skips(ConsumedPartition& p);
   [[nodiscard]] bool cover(ConsumedPartition& p);
   void deliver(ConsumedPartition& p, bool bulk, bool may_match = true);
+  void offer_run(ConsumedPartition& p);
   void stop_at(const Error& error);
   [[nodiscard]] bool stops_at_loss(const Error& error);
 
