@@ -11,6 +11,17 @@ permissions:
 
 jobs:
   test:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: release
+            command: .ci/run
+          - name: asan
+            command: sh tests/setup.sh ccache && sh tests/ci.sh asan-sample
+          - name: kafka
+            command: sh tests/setup.sh ccache && sh tests/ci.sh kafka-sample
     runs-on: ubuntu-24.04
     timeout-minutes: 100
     container:
@@ -23,7 +34,7 @@ jobs:
         ~/.cache/ccache
         ~/.cache/spool-lint
     steps:
-      # The cache's version depends on whether zstd is installed, and .ci/run installs it.
+      # The cache's version depends on whether zstd is installed, and each command installs it.
       - name: Install zstd, and git, whose list of files the linters use
         run: |
           apt-get update
@@ -41,9 +52,9 @@ jobs:
         id: cache
         with:
           path: ${{ env.CACHES }}
-          key: compiler-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: compiler-
-      - run: .ci/run
+          key: ${{ matrix.name }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ${{ matrix.name }}-
+      - run: ${{ matrix.command }}
       - uses: actions/cache/save@v4
         if: ${{ !cancelled() }} # the fix for a failed test needs the same objects
         with:
