@@ -32,7 +32,7 @@ for group; do
 	kerberos) packages="$packages krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit" ;;
 	# Debian's npm conflicts with other vendors' nodejs packages, which include it.
 	node) command -v npm >/dev/null || packages="$packages nodejs npm" ;;
-	package) packages="$packages clang-22 dpkg-dev file" ;;
+	package) packages="$packages dpkg-dev file" ;;
 	ccache) packages="$packages ccache" ;;
 	*)
 		say "unknown group '$group'; use tests, lint, sanitizers, kafka, kerberos, node, package or ccache"
