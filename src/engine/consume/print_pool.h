@@ -9,6 +9,9 @@
 ///   command's own decoder and printer handle that record once all earlier ones are printed.
 /// - At a damaged or oversized batch, the pool moves the readers back and returns, so that the loop
 ///   reads that batch itself.
+///
+/// For a sink that takes a RecordRun, as totals do, a thread fills one instead of formatting text.
+/// A record that does not fit into a run is treated like a damaged batch.
 
 #include <functional>
 #include <memory>
@@ -29,7 +32,7 @@ class PrintPool {
   /// and new topics.
   static constexpr std::int64_t kSliceMs = 100;
 
-  /// Borrows the first three arguments. The sink must support deliver_text(). The threads call
+  /// Borrows the first three arguments. The sink must support deliver_text() or take_run(). The threads call
   /// `before_output`, unless it is empty, before each write, one at a time.
   PrintPool(SinkContext& context, Sink& sink, RecordDecoder& decoder,
             std::function<void()> before_output);

@@ -1,25 +1,62 @@
 #pragma once
-/// Consecutive records of one batch, which a sink may complete in one call if they need no message,
-/// no output and no decision. Every other record takes the usual path, so errors have one.
+/// Consecutive records of one partition that a sink completes in one call, because they need no
+/// message, no output and no decision. An unusual record ends the run and takes the usual path, so
+/// each error has one source.
 
 #include <span>
+#include <vector>
 
 #include "backend/consumer.h"
 #include "format/jq/json_query.h"
 
 namespace spool {
 
-struct RecordRun {
-  const TopicPartition& at;
-  /// The taker moves it past the records that it completes, and leaves at least one.
-  RecordIterator& records;
-  std::span<const JsonQuery> where;  ///< A record counts only if it passes all of them.
+struct ConsumedPartition;
+class Sink;
+struct SinkContext;
 
-  // The taker sets these.
-  std::int64_t taken = 0;
-  std::int64_t filtered = 0;
-  Offset after_taken = {};     ///< It follows the last record that counts.
-  Offset after_filtered = {};  ///< It follows the last one that does not.
+/// Sink::make_run() makes one. Its subclass keeps what that sink needs of each record. Appending
+/// changes nothing outside the run, so several threads can each fill their own.
+class RecordRun {
+ public:
+  virtual ~RecordRun() = default;
+
+  /// Empties the run. A later record is selected if it passes all of `where`. It borrows both.
+  void begin(const TopicPartition& at, std::span<const JsonQuery> where);
+  /// Appends a record of `batch`. Returns false if it is unusual.
+  [[nodiscard]] bool append(const RecordView& record, const RecordIterator& batch);
+  /// Appends the next `count` records. Returns false at one that is unusual or malformed.
+  [[nodiscard]] bool append_next(RecordIterator& records, std::int64_t count);
+  /// Returns the number of appended records, including those that are not selected.
+  [[nodiscard]] std::int64_t size() const { return std::ssize(selected_) + filtered_; }
+  /// Returns the offset of the selected record with this index.
+  [[nodiscard]] Offset offset_of(std::size_t index) const { return selected_[index].offset; }
+  /// Returns about how much memory the records take.
+  [[nodiscard]] virtual std::size_t bytes() const { return selected_.size() * sizeof(Selected); }
+
+  struct Delivered {
+    std::int64_t records = 0;  ///< These are the first of the run.
+    Offset next;               ///< It follows them, unless there are none.
+  };
+  /// Gives the run to the sink, and counts the records that it completes.
+  [[nodiscard]] Delivered deliver(SinkContext& context, Sink& sink, ConsumedPartition& p) const;
+
+ private:
+  struct Selected {
+    Offset offset;
+    std::int64_t filtered_before;
+  };
+  virtual void clear() = 0;
+  /// Keeps what the sink needs of a selected record. Returns false if it is unusual.
+  [[nodiscard]] virtual bool keep(const JsonInput& input) = 0;
+  [[nodiscard]] bool append_lent(const RecordView& record);
+
+  const TopicPartition* at_ = nullptr;
+  std::span<const JsonQuery> where_;
+  std::vector<Selected> selected_;
+  std::int64_t filtered_ = 0;
+  Offset first_;
+  Offset next_;
 };
 
 }  // namespace spool

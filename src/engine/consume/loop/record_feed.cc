@@ -11,6 +11,15 @@ namespace {
 constexpr std::int64_t kTurnBytes = std::int64_t{1} << 20;
 constexpr std::int64_t kGroupTurnBytes = std::int64_t{256} << 10;
 constexpr int kTableRetryMs = 250;
+/// The loop reads at most this many records for one RecordRun, so that they stay in the cache.
+constexpr std::int64_t kRunRecordsMax = 512;
+
+/// Runs have undecoded values, are filtered only by --where, and cannot end at a count.
+bool allows_runs(const SinkContext& context) {
+  const ConsumeOptions& o = context.options;
+  return !o.schemas.any() && o.group.tables.empty() && !o.count && !o.last_per_key &&
+         (!context.filter.filters() || context.filter.has_only_where());
+}
 
 bool is_rewound(const ConsumedPartition& p) {
   return p.owned() && p.progress() == ConsumedPartition::Progress::kRewound;
@@ -30,11 +39,12 @@ RecordFeed::RecordFeed(SinkContext& context, Sink& sink, Backend& backend, Consu
       hooks_(std::move(hooks)),
       compaction_race_(backend, consumer),
       source_(subscription_.partitions(), *this, consumer, subscription_.follow_end(),
-              group_.commits() ? kGroupTurnBytes : kTurnBytes) {
+              group_.commits() ? kGroupTurnBytes : kTurnBytes),
+      run_(allows_runs(context) ? sink.make_run() : nullptr) {
   // The threads would only add a copy to the plain output of a cluster's records.
   // With -f, they would also fetch records that cover() has not seen.
-  if (sink.accepts_text() && (backend.store() != nullptr || !context.plain()) &&
-      (group_.tables.empty() || !options_.follow))
+  if (run_ || (sink.accepts_text() && (backend.store() != nullptr || !context.plain()) &&
+      (group_.tables.empty() || !options_.follow)))
     pool_.emplace(context, sink, context.decoder, hooks_.before_output);
 }
 
@@ -222,17 +232,33 @@ void RecordFeed::deliver(ConsumedPartition& p, bool bulk, bool may_match) {
   }
 }
 
-/// The reader learns its position from the next record, so the caller must go on to that one.
-void RecordFeed::offer_run(ConsumedPartition& p) {
+/// Offers the sink the records after the partition's current one. It leaves the last of the batch,
+/// because the reader learns its position from the next record that it returns.
+void RecordFeed::offer_runs(ConsumedPartition& p) {
   RecordIterator* const rest = p.rest_of_batch();
-  const bool is_first_reading = p.record().offset + 1 >= std::max(p.counted, p.overridden + 1);
-  if (rest == nullptr || tables || !p.record().value || !is_first_reading) return;
-  RecordRun run{p.at(), *rest, context_.filter.where()};
-  sink_.take_run(p, run);
-  context_.counters().count_read(run.taken + run.filtered);
-  context_.counters().filter(run.filtered);
-  if (run.taken > 0) p.delivered = run.after_taken;
-  if (run.filtered > 0) p.counted = run.after_filtered;
+  while (rest != nullptr && rest->left() > 1) {
+    const RecordIterator before = *rest;
+    const std::int64_t count = std::min<std::int64_t>(run_records_, rest->left() - 1);
+    run_->begin(p.at(), context_.filter.where());
+    (void)run_->append_next(*rest, count);
+    const std::int64_t done = run_->deliver(context_, sink_, p).records;
+    run_records_ = done < run_->size() ? 1 : std::min(2 * run_records_, kRunRecordsMax);
+    if (done == count) continue;
+    *rest = before;
+    for (std::int64_t i = 0; i < done; ++i)
+      (void)rest->next();
+    return;
+  }
+}
+
+/// Offers the sink the partition's current record as a run of its own, which spares it most of the
+/// usual path. Returns whether it was taken.
+bool RecordFeed::offer_current(ConsumedPartition& p) {
+  // The last record of a batch takes the usual path, on which a sink checks its memory.
+  const RecordIterator* const rest = p.rest_of_batch();
+  if (rest == nullptr || rest->left() == 0 || !context_.counters().has_read_any()) return false;
+  run_->begin(p.at(), context_.filter.where());
+  return run_->append(p.record(), *rest) && run_->deliver(context_, sink_, p).records > 0;
 }
 
 void RecordFeed::note_activity() {
@@ -300,9 +326,6 @@ Result<void> RecordFeed::lend_to_pool(ConsumedPartition& p) {
 
 Result<void> RecordFeed::read_turns() {
   if (pool_) pool_->begin_round();
-  // Only totals take runs, and only if --where is the whole filter.
-  const bool offers_runs = group_.aggregate && !options_.schemas.any() &&
-                           (!context_.filter.filters() || context_.filter.has_only_where());
   for (;;) {
     const auto next = source_.next();
     if (!next && !sink_.end_turn()) is_stopped = true;
@@ -316,8 +339,8 @@ Result<void> RecordFeed::read_turns() {
     } else if (pool_ && !is_skipping_ && p.between_batches() &&
                pool_->pays_off(p, std::ssize(p.record().value.value_or("")))) {
       TRY(lend_to_pool(p));
-    } else if (bulk && offers_runs) {
-      offer_run(p);
+    } else if (bulk && run_) {
+      offer_runs(p);
     }
   }
 }
@@ -331,7 +354,7 @@ Result<void> RecordFeed::read_merged() {
     if (!next && !stops_at_loss(next.error())) return fail(next.error());
     if (!next || *next == nullptr) break;
     has_input_ = true;
-    if (!skips(**next)) deliver(**next, false);
+    if (!skips(**next) && !(run_ && offer_current(**next))) deliver(**next, false);
     more = may_deliver(**next);
   }
   note_activity();

@@ -90,7 +90,8 @@ class RecordFeed final : RecordSource<ConsumedPartition>::Owner {
   [[nodiscard]] bool skips(ConsumedPartition& p);
   [[nodiscard]] bool cover(ConsumedPartition& p);
   void deliver(ConsumedPartition& p, bool bulk, bool may_match = true);
-  void offer_run(ConsumedPartition& p);
+  void offer_runs(ConsumedPartition& p);
+  [[nodiscard]] bool offer_current(ConsumedPartition& p);
   void stop_at(const Error& error);
   [[nodiscard]] bool stops_at_loss(const Error& error);
 
@@ -103,6 +104,9 @@ class RecordFeed final : RecordSource<ConsumedPartition>::Owner {
   Subscription& subscription_ = context_.subscription;
   const CompactionRaceCheck compaction_race_;  ///< It is made before the ends of the logs are read.
   Source source_;
+  const std::unique_ptr<RecordRun> run_;  ///< It is null unless the sink takes runs.
+  /// The length of the next run. It is small while the sink leaves records, which are read again.
+  std::int64_t run_records_ = 1;
   std::optional<PrintPool> pool_;
   SkipsByTopic skips_;  ///< The matches that are yet to be left out.
   LastPerKey last_per_key_{context_.counters()};
