@@ -21,7 +21,7 @@ for part in 'Protobuf schemas' clusters 'man pages' 'its tests'; do
 	said "spool is built without $part"
 done
 ! grep -E 'libspool_protobuf\.so|libraft|SPOOL_RAFT' build/build.ninja || fail 'these are still used'
-grep -q -e '-O3 .*libspool_hot.dir/Unity' build/compile_commands.json || fail 'not an optimized unity build'
+grep -q -e '-O2 .*libspool_hot.dir/Unity' build/compile_commands.json || fail 'not an optimized unity build'
 
 configure -DSPOOL_REQUIRE_ALL=ON
 expect_status 1

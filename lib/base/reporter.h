@@ -55,12 +55,12 @@ class Reporter {
 
   void report(const Diagnostic& diagnostic) const;
   void report(Level level, const Error& error) const;
-  void error(std::string text, Hints hints = {}) const;
-  void warning(std::string text, Hints hints = {}) const;
+  [[gnu::cold]] void error(std::string text, Hints hints = {}) const;
+  [[gnu::cold]] void warning(std::string text, Hints hints = {}) const;
   void answer(std::string text) const;
-  void event(std::string text, Hints hints = {}) const;
-  void advice(std::string text, Hints hints = {}) const;
-  void routine(std::string text, Hints hints = {}) const;
+  [[gnu::cold]] void event(std::string text, Hints hints = {}) const;
+  [[gnu::cold]] void advice(std::string text, Hints hints = {}) const;
+  [[gnu::cold]] void routine(std::string text, Hints hints = {}) const;
   void detail(std::string text) const;
 
   /// Whether that level may be printed. Only to spare work that nothing but a message needs.

@@ -77,7 +77,7 @@ struct Error {
 };
 
 /// An Error for the current or the given errno; the code follows from it.
-[[nodiscard]] Error system_error(int sys_errno, std::string context);
+[[nodiscard, gnu::cold]] Error system_error(int sys_errno, std::string context);
 
 /// For a handler of the exceptions that the standard library throws when memory or a thread is
 /// refused. Needs no memory itself.
@@ -134,10 +134,11 @@ class [[nodiscard]] Result : public std::expected<T, ErrorBox> {
   [[nodiscard]] Unexpected take_error() { return Unexpected(std::move(Base::error())); }
 };
 
-[[nodiscard]] Unexpected fail(Errc code, std::string context);
-[[nodiscard]] Unexpected fail(Errc code, std::string context, Hints hints);
-[[nodiscard]] Unexpected fail(const Error& error);
-[[nodiscard]] Unexpected fail(Error&& error) noexcept;
+/// These are cold, so that the compiler spends little time and code on the paths that lead to them.
+[[nodiscard, gnu::cold]] Unexpected fail(Errc code, std::string context);
+[[nodiscard, gnu::cold]] Unexpected fail(Errc code, std::string context, Hints hints);
+[[nodiscard, gnu::cold]] Unexpected fail(const Error& error);
+[[nodiscard, gnu::cold]] Unexpected fail(Error&& error) noexcept;
 
 }  // namespace spool
 
@@ -145,14 +146,16 @@ class [[nodiscard]] Result : public std::expected<T, ErrorBox> {
 #define SPOOL_CONCAT(a, b) SPOOL_CONCAT_INNER(a, b)
 
 /// Returns the error of `expr` from the enclosing function, or goes on.
-#define TRY(expr)                                                              \
-  do {                                                                         \
-    if (auto try_result = (expr); !try_result) return try_result.take_error(); \
+#define TRY(expr)                                           \
+  do {                                                      \
+    if (auto try_result = (expr); !try_result) [[unlikely]] \
+      return try_result.take_error();                       \
   } while (false)
 
 /// `TRY_ASSIGN(auto x, f());` assigns the value, or returns the error.
 #define TRY_ASSIGN(lhs, expr) TRY_ASSIGN_INNER(SPOOL_CONCAT(try_value_, __LINE__), lhs, expr)
 #define TRY_ASSIGN_INNER(name, lhs, expr) \
   auto name = (expr);                     \
-  if (!name) return name.take_error();    \
+  if (!name) [[unlikely]]                 \
+    return name.take_error();             \
   lhs = std::move(*name)

@@ -1,6 +1,8 @@
 # libspool.so. The static libraries' symbols stay hidden, and only their used objects are linked.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-add_library(spool_shared SHARED ${sources})
+# As in the program, the hot objects come first.
+get_property(hot_objects GLOBAL PROPERTY SPOOL_HOT_OBJECTS)
+add_library(spool_shared SHARED ${sources} ${hot_objects})
 add_library(spool::spool ALIAS spool_shared)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 # The interface never breaks, so SOVERSION never changes.
@@ -16,7 +18,7 @@ target_link_libraries(spool_shared PRIVATE
 # nodelete: threads and thread-local strings may outlive a dlclose().
 target_link_options(spool_shared PRIVATE
   LINKER:--version-script=${exports},--as-needed,-z,nodelete)
-spool_compile_as(backend_hot spool_shared)
+spool_compile_as(hot spool_shared)
 spool_fewer_checks(spool_shared)
 
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/spool)

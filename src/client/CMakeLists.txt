@@ -1,5 +1,4 @@
-spool_library(spool_client
+spool_extend(spool_network
   SOURCES *.cc cluster/*.cc config/*.cc
   HOT cluster/native_producer.cc cluster/raw_batches.cc
-  PUBLIC spool_security
   PRIVATE ZLIB::ZLIB PkgConfig::XXHASH)

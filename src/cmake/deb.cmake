@@ -12,6 +12,8 @@ set(prefix ${CPACK_TEMPORARY_INSTALL_DIRECTORY}${CPACK_PACKAGING_INSTALL_PREFIX}
 # The package uses shared libraries, so that it gets their security updates.
 if(CPACK_SPOOL_STATIC_BUILD)
   file(REMOVE ${prefix}/bin/spool)
+  execute_process(COMMAND ${CMAKE_COMMAND} --build ${CPACK_SPOOL_STATIC_BUILD}
+    --target spool_with_shared_libs COMMAND_ERROR_IS_FATAL ANY)
   set(ENV{DESTDIR} ${CPACK_TEMPORARY_INSTALL_DIRECTORY})
   execute_process(COMMAND ${CMAKE_COMMAND} --install ${CPACK_SPOOL_STATIC_BUILD} --strip
     --component shared_program --prefix ${CPACK_PACKAGING_INSTALL_PREFIX}

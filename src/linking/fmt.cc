@@ -16,6 +16,8 @@ template thousands_sep_result<char> thousands_sep_impl<char>(locale_ref);
 template char decimal_point_impl<char>(locale_ref);
 #if FMT_VERSION >= 100000
 template void vformat_to<char>(buffer<char>&, string_view, vformat_args<char>::type, locale_ref);
+#else
+template void vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);
 #endif
 
 }  // namespace detail

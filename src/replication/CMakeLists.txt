@@ -1,8 +1,8 @@
 # What the nodes of a cluster say to each other.
-spool_library(spool_peer SOURCES peer/*.cc PUBLIC spool_net)
+spool_library(spool_replication SOURCES peer/*.cc PUBLIC spool_network)
 
 # What the nodes agree on, and how one partition is replicated: decisions without I/O.
-spool_library(spool_controller SOURCES controller/*.cc PUBLIC spool_protocol)
+spool_extend(spool_replication SOURCES controller/*.cc)
 
 # Their consensus on metadata.
 file(GLOB quorum CONFIGURE_DEPENDS quorum/*.cc)
@@ -18,7 +18,7 @@ endif()
 if(NOT RAFT_FOUND OR NOT RAFT_ARCHIVE)
   spool_leave_out("clusters of its own brokers" "libraft.a of version 0.22.1 was not found")
   list(FILTER quorum EXCLUDE REGEX "/(changes|engine|node|node_join)\\.cc$")
-  spool_library(spool_quorum SOURCES ${quorum} PUBLIC spool_peer spool_vote_file)
+  spool_extend(spool_replication SOURCES ${quorum})
   return()
 endif()
 
@@ -37,4 +37,4 @@ target_link_libraries(spool_consensus PRIVATE spool_src_headers ${RAFT_ARCHIVE})
 target_include_directories(spool_consensus SYSTEM PRIVATE ${RAFT_INCLUDE_DIRS})
 set_source_files_properties(quorum/open.cc PROPERTIES
   COMPILE_DEFINITIONS SPOOL_RAFT_VERSION="${RAFT_VERSION}")
-spool_library(spool_quorum SOURCES ${quorum} PUBLIC spool_peer spool_vote_file PRIVATE spool_consensus)
+spool_extend(spool_replication SOURCES ${quorum} PRIVATE spool_consensus)

@@ -1,1 +1,1 @@
-spool_library(spool_tier PUBLIC spool_net)
+spool_extend(spool_network)

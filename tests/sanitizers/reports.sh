@@ -35,7 +35,7 @@ else
 		grep "\"command\".* -o [a-z_/]*CMakeFiles/$1_\\(hot\\|cold\\)\\.dir/" "$(dirname "$SPOOL")/compile_commands.json"
 	}
 	commands spool_broker | grep -q -e '-fsanitize=.*-fno-sanitize=null' || fail 'the broker has all checks'
-	for target in libspool spool_wire spool_format spool_schema spool_consume; do
+	for target in libspool spool_network spool_format spool_consume; do
 		commands $target | grep -v -e '-fno-sanitize=null' | grep -q -e '-fsanitize=address,undefined' ||
 			fail "$target lacks checks"
 	done

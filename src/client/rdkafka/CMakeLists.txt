@@ -1,6 +1,6 @@
 spool_headers(spool_rdkafka_headers "${RDKAFKA_INCLUDE_DIRS}")
 
-spool_library(spool_rdkafka
+spool_library(spool_backend
   HOT producer*.cc reader.cc
   FEWER_CHECKS
-  PUBLIC spool_client spool_rdkafka_headers)
+  PUBLIC spool_network spool_rdkafka_headers)

@@ -1,1 +1,1 @@
-spool_library(spool_backup USES_BACKEND FEWER_CHECKS PUBLIC spool_backend)
+spool_extend(spool_engine)

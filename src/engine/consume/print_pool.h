@@ -32,8 +32,8 @@ class PrintPool {
   /// and new topics.
   static constexpr std::int64_t kSliceMs = 100;
 
-  /// Borrows the first three arguments. The sink must support deliver_text() or take_run(). The threads call
-  /// `before_output`, unless it is empty, before each write, one at a time.
+  /// Borrows the first three arguments. The sink must support deliver_text() or take_run(). The
+  /// threads call `before_output`, unless it is empty, before each write, one at a time.
   PrintPool(SinkContext& context, Sink& sink, RecordDecoder& decoder,
             std::function<void()> before_output);
   ~PrintPool();

@@ -1,5 +1,5 @@
-spool_library(spool_files
+spool_library(spool_engine
   HOT file_text.cc input.cc record_numbers.cc
-  USES_BACKEND FEWER_CHECKS
-  PUBLIC spool_format
+  FEWER_CHECKS HOT_BATCH 16 COLD_BATCH 34
+  PUBLIC spool_consume spool_backend
   PRIVATE PkgConfig::ISAL PkgConfig::ZSTD)

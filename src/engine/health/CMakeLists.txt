@@ -1,5 +1,1 @@
-spool_library(spool_health
-  HOT job_report.cc
-  USES_BACKEND FEWER_CHECKS
-  PUBLIC spool_format spool_runtime
-  PRIVATE simdjson::simdjson)
+spool_extend(spool_engine HOT job_report.cc PRIVATE simdjson::simdjson)

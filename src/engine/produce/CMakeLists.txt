@@ -1,4 +1,1 @@
-spool_library(spool_produce
-  HOT *_load_sink.cc feed_run.cc input_filter.cc record_loader.cc
-  USES_BACKEND FEWER_CHECKS
-  PUBLIC spool_files spool_programs)
+spool_extend(spool_engine HOT *_load_sink.cc feed_run.cc input_filter.cc record_loader.cc)

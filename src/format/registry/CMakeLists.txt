@@ -1,1 +1,1 @@
-spool_library(spool_registry PUBLIC spool_client PRIVATE simdjson::simdjson)
+spool_extend(spool_format PRIVATE simdjson::simdjson)

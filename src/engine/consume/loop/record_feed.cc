@@ -44,7 +44,7 @@ RecordFeed::RecordFeed(SinkContext& context, Sink& sink, Backend& backend, Consu
   // The threads would only add a copy to the plain output of a cluster's records.
   // With -f, they would also fetch records that cover() has not seen.
   if (run_ || (sink.accepts_text() && (backend.store() != nullptr || !context.plain()) &&
-      (group_.tables.empty() || !options_.follow)))
+               (group_.tables.empty() || !options_.follow)))
     pool_.emplace(context, sink, context.decoder, hooks_.before_output);
 }
 
