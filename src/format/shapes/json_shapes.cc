@@ -9,8 +9,9 @@
 namespace spool {
 namespace {
 
-// These bound the memory to about 2 MB, and the search at one place.
+// These bound the memory to about 4 MB, and the search at one place.
 constexpr std::size_t kShapeStepsMax = 4096;
+constexpr std::size_t kShapePlacesMax = 4096;  ///< A gap opens a place for each of its brackets.
 constexpr std::size_t kShapeGapBytesMax = 256;
 constexpr std::size_t kShapeChoicesMax = 48;
 constexpr std::size_t kShapeDepthMax = 64;
@@ -27,24 +28,28 @@ const char* unicode_escape_end(const char* at) {
 struct StringRest {
   const char* quote = nullptr;  ///< It is null if the string is invalid.
   bool has_escape = false;
+  bool is_ascii = true;
 };
 
 /// Validates the rest of a string but for its UTF-8, in blocks, with no branch for a usual escape.
 [[gnu::noinline]] StringRest read_string_rest(const char* at) {
   constexpr std::uint64_t kOdd = 0xaaaaaaaaaaaaaaaa;
   std::uint64_t escapes = 0;
+  std::uint64_t non_ascii = 0;
   const char* checked = at;  // The \u escapes before this are valid.
   for (std::uint64_t carry = 0;; at += 64) {
     std::uint64_t quotes = 0;
     std::uint64_t backslashes = 0;
     std::uint64_t controls = 0;
     std::uint64_t letters = 0;
+    std::uint64_t highs = 0;
     for (unsigned i = 0; i < 64; i += 16) {
       const ByteVector v = load_vector(at + i);
       quotes |= std::uint64_t{high_bits(v == '"')} << i;
       backslashes |= std::uint64_t{high_bits(v == '\\')} << i;
       controls |= std::uint64_t{high_bits(v < ' ')} << i;
       letters |= std::uint64_t{high_bits((v == 'n') | (v == 't') | (v == 'r') | (v == '/'))} << i;
+      highs |= std::uint64_t{high_bits(v)} << i;
     }
     // The subtraction marks every second byte of each run of backslashes.
     const std::uint64_t starts = backslashes & ~carry;
@@ -52,8 +57,10 @@ struct StringRest {
     const std::uint64_t escaped = marks ^ (backslashes | carry);
     carry = (marks & backslashes) >> 63;
     const std::uint64_t stops = (quotes & ~escaped) | controls;
-    const std::uint64_t inside = escaped & (stops - 1) & ~stops;
+    const std::uint64_t before_stop = (stops - 1) & ~stops;
+    const std::uint64_t inside = escaped & before_stop;
     escapes |= inside;
+    non_ascii |= highs & before_stop;
     for (auto rare = inside & ~(quotes | backslashes | letters); rare != 0; rare &= rare - 1) {
       const char* const letter = at + std::countr_zero(rare);
       if (letter < checked || *letter == 'b' || *letter == 'f') continue;
@@ -61,7 +68,7 @@ struct StringRest {
     }
     if (stops == 0) continue;
     at += std::countr_zero(stops);
-    return {*at == '"' ? at : nullptr, escapes != 0};
+    return {*at == '"' ? at : nullptr, escapes != 0, non_ascii == 0};
   }
 }
 
@@ -164,7 +171,7 @@ class JsonShapes::Learner {
     }
     if (kind == JsonToken::kEmpty) return add_step(read_, Token::kNothing, 0, &place.after);
     open_.push_back(&place);
-    if (open_.size() > kShapeDepthMax) all_.is_full = true;
+    if (open_.size() > kShapeDepthMax || all_.places.size() > kShapePlacesMax) all_.is_full = true;
   }
 
   /// `name` has its quotes, and is empty for an element.
@@ -257,21 +264,21 @@ bool JsonShapes::replay(std::string_view padded) {
   bool is_ascii = true;
   const char* at = padded.data();
   for (const Step* step = start_; step != nullptr;) {
-    const char* value = at + step->size;
-    const char* end = nullptr;
-    Token token = step->token;
     if (!step->matches(at)) {
       ++misses_;
       step = step->other;
       continue;
     }
+    const char* value = at + step->size;
+    const char* end = nullptr;
+    Token token = step->token;
     if (token == Token::kString) {
       end = json_plain_end<true>(value);
       if (*end != '"') [[unlikely]] {
         const StringRest rest = read_string_rest(end);
         if (rest.quote == nullptr) return false;
         end = rest.quote;
-        is_ascii = false;
+        is_ascii &= rest.is_ascii;
         token = rest.has_escape ? Token::kEscapedString : token;
       }
       at = end + 1;
@@ -281,7 +288,7 @@ bool JsonShapes::replay(std::string_view padded) {
       } else if (token == Token::kWord) {
         end = json_word_end(value);
       } else if (token != Token::kEnd) {
-        end = value--;
+        end = value--;  // The gap includes the bracket.
       } else if (value == padded.data() + padded.size()) {
         return is_ascii || is_utf8(padded);
       }
