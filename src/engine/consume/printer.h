@@ -41,10 +41,6 @@ class Printer {
   /// As CsvView::admit_fields(), for the value or each of the `results`. Needs needs_objects().
   [[nodiscard]] Result<void> admit_fields(const RecordView& record,
                                           const JsonResults* results) const;
-  /// As CsvView::has_columns_for(). Needs needs_objects().
-  [[nodiscard]] bool has_columns_for(std::string_view json) const {
-    return csv_->has_columns_for(json);
-  }
   /// As CsvView::adopt_columns().
   [[nodiscard]] bool adopt_columns(const Printer& main) {
     return !csv_ || csv_->adopt_columns(*main.csv_);

@@ -10,7 +10,6 @@
 
 #include "base/reporter.h"
 #include "engine/consume/format_out.h"
-#include "format/jq/json_fields.h"
 #include "format/jq/json_query.h"
 
 namespace spool {
@@ -67,8 +66,6 @@ class CsvView {
   /// fails with Errc::kInvalid instead, and the caller adds the partition and offset to the error.
   /// Call it only if learns_columns(), for each value before append().
   [[nodiscard]] Result<void> admit_fields(std::string_view json) const;
-  /// Returns true only if admit_fields() would add no column. It is cheaper, and may miss that.
-  [[nodiscard]] bool has_columns_for(std::string_view json) const { return known_.covers(json); }
   /// Reports how many cells were left empty because a path failed or the value was not JSON.
   void report_failures() const;
 
@@ -88,7 +85,6 @@ class CsvView {
   mutable std::optional<std::size_t> star_end_;
   mutable std::size_t star_columns_ = 0;
   mutable std::set<std::string, std::less<>> members_;  ///< These fields have a column.
-  mutable FieldSet known_;  ///< It has the fields that admit_fields() has added.
   mutable bool is_fixed_ = false;
   bool has_header_ = true;
   bool formula_guard_ = true;

@@ -15,22 +15,6 @@ jq::Run& begin_fields_run(const JsonInput& input) {
   return run;
 }
 
-/// Returns the position of the comma or bracket that follows the value at `at`, or else npos.
-std::size_t skip_value(std::string_view json, std::size_t at) {
-  for (int depth = 0; at < json.size(); ++at) {
-    const char c = json[at];
-    if (c == '"') {
-      at = json.find('"', at + 1);
-      if (at == json.npos || json[at - 1] == '\\') break;
-    } else if (c == '{' || c == '[') {
-      ++depth;
-    } else if (c == ',' ? depth == 0 : (c == '}' || c == ']') && depth-- == 0) {
-      return at;
-    }
-  }
-  return json.npos;
-}
-
 }  // namespace
 
 std::optional<std::vector<std::string_view>> json_field_names(std::string_view json) {
@@ -40,22 +24,6 @@ std::optional<std::vector<std::string_view>> json_field_names(std::string_view j
   for (std::size_t i = 0; i < out.size(); ++i)
     out[i] = fields.name_at(i);
   return out;
-}
-
-void FieldSet::add(std::string_view name) {
-  // Such a name has another spelling in JSON.
-  if (name.find_first_of("\"\\") == name.npos) starts_.push_back('"' + std::string(name) + "\":");
-}
-
-bool FieldSet::covers(std::string_view json) const {
-  if (!json.starts_with('{')) return false;
-  std::size_t at = 0;
-  for (const std::string& start : starts_) {
-    if (!json.substr(at + 1).starts_with(start)) continue;
-    at = skip_value(json, at + 1 + start.size());
-    if (at == json.npos || json[at] != ',') return at != json.npos;
-  }
-  return false;
 }
 
 JsonFields::JsonFields(std::string_view json)

@@ -1,6 +1,7 @@
 #pragma once
 /// Reads many fields of one record's value, in time that is linear in their number. A query for
 /// each field would be quadratic, because each compares the whole value with the cached one.
+/// It parses the value, because JsonShapes declines values with a schema or with very many names.
 
 #include <cstddef>
 #include <optional>
@@ -44,17 +45,5 @@ class JsonFields {
 /// Returns the names of an object's fields in order, or nullopt for any other value. They are valid
 /// until this thread's next query.
 [[nodiscard]] std::optional<std::vector<std::string_view>> json_field_names(std::string_view json);
-
-/// Tells, without parsing it, that a value has no field beyond the known ones.
-class FieldSet {
- public:
-  void add(std::string_view name);
-  /// Returns true only if `json` is invalid, or if all its fields are known. It recognizes compact
-  /// objects whose fields are in the order of add().
-  [[nodiscard]] bool covers(std::string_view json) const;
-
- private:
-  std::vector<std::string> starts_;  ///< The text of each field up to its value.
-};
 
 }  // namespace spool

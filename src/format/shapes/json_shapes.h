@@ -48,6 +48,10 @@ class JsonShapes {
   [[nodiscard]] bool scan(std::string_view padded) {
     return replay(padded) || (learn(padded) && replay(padded));
   }
+  /// Scans without learning, so it accepts only names that were in the texts given to learn().
+  [[nodiscard]] bool replay(std::string_view padded);
+  /// Returns true if replay() now accepts the text. It may keep some gaps of a valid text anyway.
+  bool learn(std::string_view padded);
   /// Returns the last occurrence of a field. If that is before the last one of its parent, it
   /// belongs to a repeated name, and does not count.
   [[nodiscard]] const Field& operator[](Id id) const { return fields_[id]; }
@@ -68,8 +72,6 @@ class JsonShapes {
   struct Place;
   struct Learned;
   class Learner;
-  [[nodiscard]] bool replay(std::string_view padded);
-  [[nodiscard]] bool learn(std::string_view padded);
   void forget();
 
   std::map<std::pair<Id, std::string>, Id> wanted_;

@@ -3,6 +3,8 @@
 /// it, of which the first is zero. That ends every token, so no read needs a bounds check.
 
 #include <bit>
+#include <cstring>
+#include <string_view>
 
 #include "format/byte_scan.h"
 #include "format/values.h"
@@ -10,6 +12,13 @@
 namespace spool {
 
 inline constexpr std::size_t kJsonPadding = 64;
+
+/// Copies `text` to `to`, which must have room for the padding too, and returns the copy.
+[[nodiscard]] inline std::string_view padded_copy(std::string_view text, char* to) {
+  std::memset(to + text.copy(to, text.size()), 0, kJsonPadding);
+  return {to, text.size()};
+}
+
 using SignedByteVector = signed char __attribute__((vector_size(16)));
 
 /// The next quote, backslash or control character, or with `Ascii` also a byte above 127.

@@ -90,6 +90,14 @@ def test_the_columns_are_the_fields_of_what_is_printed(root):
         equal(run("consume t -g h -p 0 -c 1 --jq '{a: 1}, {b: 2}' --csv '*'"), ["a,b", "1,", ",2"])
 
 
+def test_a_known_shape_hides_no_column(root):
+    """The first read has already met each name: nested, in a string, or in a record that is not selected."""
+    store(root, ['{"n":1,"a":{"b":1}}', r'{"n":1,"a":"\",\"c\":\""}', '{"n":0,"d":1}', '{"n":0,"e":1}',
+                 '{"n":1,"a":{"b":1},"b":1}', '{"n":1,"a":"","c":""}', '{"n":1,"d":1}'])
+    status, out, err = consume(root, "--csv", "*", "--where", ".n == 1")
+    equal((status, out.splitlines()[0], err), (0, "n,a,b,c,d", ""))
+
+
 def test_threads_count_each_failure_once(root):
     store(root, (json.dumps({"n": 1 if n % 1000 == 999 else None, "pad": PAD}) for n in range(ROWS)))
     status, out, err = consume(root, "--csv", "*,.n.x")
