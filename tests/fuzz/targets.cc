@@ -288,6 +288,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"index", fuzz_index},
     {"json", fuzz_json},
     {"json_input", fuzz_json_input},
+    {"json_shapes", fuzz_json_shapes, json_shapes_seeds},
     {"json_stream", fuzz_json_stream},
     {"manifest", fuzz_manifest, manifest_seeds},
     {"offsets", fuzz_offsets},
