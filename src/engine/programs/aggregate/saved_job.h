@@ -20,6 +20,8 @@ struct SavedJob {
   std::int64_t forgotten_before = INT64_MIN;
   /// The state includes the records below these offsets, and no others.
   PartitionOffsets included = {};
+  /// Some totals may have yet to be stored. A row that does not say so counts as if they had.
+  bool has_pending = true;
 
   /// Describes the command, with the local zone of this moment.
   [[nodiscard]] static SavedJob of_command(const ConsumeOptions& options,

@@ -25,6 +25,13 @@ TEST(SavedJob, KeepsItsText) {
   EXPECT_FALSE(SavedJob::parse("format 1\nincluded t 2\n"));
 }
 
+TEST(SavedJob, MayHavePendingTotalsUnlessItSaysOtherwise) {
+  EXPECT_TRUE(SavedJob::parse("format 1\n").value().has_pending);
+  const SavedJob stored = SavedJob::parse("format 1\npending 0\n").value();
+  EXPECT_FALSE(stored.has_pending);
+  EXPECT_EQ(stored.text(), "format 1\npending 0\n");
+}
+
 TEST(SavedJob, OnlyADefaultOfTheWholeKeyMayBeAdded) {
   const auto is_refused = [](const std::string& before, const std::string& after) {
     SavedJob saved;

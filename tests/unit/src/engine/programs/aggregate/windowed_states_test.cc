@@ -25,6 +25,7 @@ class WindowedStatesTest : public testing::Test {
   void put(std::int64_t start, std::string_view key, std::string_view state, unsigned flags = 0) {
     states_.put(states_.find(start, key), flags, state);
   }
+  void restore(const WindowedStates::Row& row) { states_.restore(row, /*is_deleted=*/false); }
   /// Gives all pending totals, and lists them in that order.
   [[nodiscard]] std::string give(bool is_in_target = true) {
     std::vector<std::string> rows;
@@ -108,11 +109,30 @@ TEST_F(WindowedStatesTest, TheRowsOfADroppedWindowAreSavedAsDeleted) {
 }
 
 TEST_F(WindowedStatesTest, ARestoredRowKeepsItsFlagsAndIsNotSavedAgain) {
-  EXPECT_TRUE(states_.restore({.start = 0, .key = "b", .state = "1", .flags = kPending}));
-  EXPECT_TRUE(states_.restore({.start = 0, .key = "a", .state = "2"}));
-  EXPECT_FALSE(states_.restore({.start = 0, .key = "b", .state = "3"}));
+  restore({.start = 0, .key = "b", .state = "1", .flags = kPending});
+  restore({.start = 0, .key = "a", .state = "2"});
+  states_.finish_restore();
   EXPECT_EQ(save(), "");
   EXPECT_EQ(give(), "0/b=1");
+}
+
+TEST_F(WindowedStatesTest, ARestoredRowReplacesAnEarlierOne) {
+  restore({.start = 0, .key = "given", .state = "1", .flags = kPending});
+  restore({.start = 0, .key = "pending", .state = "2", .flags = kPending});
+  restore({.start = 0, .key = "given", .state = "3"});
+  restore({.start = 0, .key = "pending", .state = "4", .flags = kPending});
+  states_.finish_restore();
+  EXPECT_EQ(states_.find(0, "given").state, "3");
+  EXPECT_EQ(give(), "0/pending=4");
+}
+
+TEST_F(WindowedStatesTest, RestoredDeletionsLeaveNoEmptyWindow) {
+  restore({.start = 0, .key = "a", .state = "1", .flags = kPending});
+  states_.restore({.start = 0, .key = "a"}, /*is_deleted=*/true);
+  states_.restore({.start = 10, .key = "compacted"}, /*is_deleted=*/true);
+  states_.finish_restore();
+  EXPECT_TRUE(states_.empty());
+  EXPECT_EQ(give(), "");
 }
 
 TEST(UnsavedStates, ANullStateIsErasedAtOnce) {
