@@ -116,5 +116,19 @@ def test_a_deleted_state_stays_deleted(root):
         equal(run("consume out --where '$value != null'"), ["1", "3"])
 
 
+def test_a_new_target_of_totals_has_one_partition(root):
+    def partitions(topic):
+        return len(set(run(f"consume {topic} -F '%p\\n'")))
+
+    for run in each_backend(prepare(root)):
+        put(run, range(100), "--partitions 5 --key-from .k")
+        run(JOB)
+        equal((partitions("out"), table(run)), (1, dict.fromkeys(range(100), 1)))
+        run("topics create wide -p 3 -c cleanup.policy=compact")
+        run("consume t -g wide --by .k --to wide")
+        run("consume t -g each --by .k --jq 'select($state == null)' --to each")
+        equal((partitions("wide"), partitions("each")), (3, 5))
+
+
 if __name__ == "__main__":
     main(globals())
