@@ -40,6 +40,29 @@ def test_reduce_adds_decimals_exactly(root):
         equal((program, run(f"consume t --reduce '{program}'"), run.said), (program, [f'{{"value":{total}}}'], ""))
 
 
+def test_appending_gives_the_same_array_as_any_other_program(root):
+    run = shell(root)
+    values = ["1.50", '"a\\u00e9\\n"', "null", "[]", "[[1],2]", '{"x": [1e3]}']
+    put(run, "t", *(f'{{"k":{n % 2},"v":{values[n % 5 + n % 2]}}}' for n in range(600)))
+    for part in ".v", ".v | arrays[]", ".v, .k", "empty", "$state | length":
+        equal(run(f"consume t --by .k --reduce '$state + [{part}]'"),
+              run(f"consume t --by .k --reduce '($state // []) + [{part}]'"))
+
+
+def test_an_array_is_continued_up_to_the_limit_of_a_state(root):
+    run = shell(root)
+    job = "consume t -g g --reduce '$state + [.]' --to out"
+    # With its brackets and commas, this array takes one byte less than 512 KiB.
+    numbers = [1_000_000 + n for n in range(65_535)] + [10_000]
+    for part in numbers[:100], numbers[100:]:
+        put(run, "t", *part)
+        run(job)
+    put(run, "t", 0)
+    run(job, 5)
+    assert "512 KiB" in run.said, run.said
+    equal(json.loads(run("consume out --last-per-key")[0]), {"value": numbers})
+
+
 def test_a_minimum_that_would_stay_null_is_an_error(root):
     run = shell(root)
     put(run, "t", '{"v":3}', '{"v":1}', '{"v":2}')

@@ -39,5 +39,23 @@ TEST(StateTable, AgreesWithAMapThroughRandomChanges) {
   EXPECT_LT(table.bytes(), 300U * 50);
 }
 
+TEST(StateTable, ExtendingAStateCopiesEachByteOnlyAFewTimes) {
+  StateTable table;
+  std::string wanted = "[0]";
+  const StateTable::Id id = table.add("key", wanted);
+  std::size_t copied_bytes = 0;
+  for (int i = 1; i < 50'000; ++i) {
+    const std::string end = ',' + std::to_string(i) + ']';
+    const std::size_t bytes = table.bytes();
+    table.extend_state(id, end);
+    wanted.replace(wanted.size() - 1, 1, end);
+    if (table.bytes() != bytes) copied_bytes += wanted.size();
+  }
+  EXPECT_EQ(table.key(id), "key");
+  EXPECT_EQ(table.state(id), wanted);
+  EXPECT_LT(copied_bytes, 32 * wanted.size());
+  EXPECT_LT(table.bytes(), wanted.size() + wanted.size() / 10);
+}
+
 }  // namespace
 }  // namespace spool
