@@ -3,7 +3,8 @@
 
     partitions.py [--spool PROGRAM] [--quick] [--json]
 
-One partition is written to, and the others are idle. Prints lines as run.py does."""
+One partition is written to, and the others are idle. The row `new` needs no cluster: it is the elapsed time of a
+load into 1,000 new partitions of a directory, against 12. Prints lines as run.py does."""
 
 import argparse
 import json
@@ -58,6 +59,19 @@ def measure(count, idle_seconds):
         return idle, record, delay, cpu_ms(cluster) - before
 
 
+def new_partitions(bench):
+    lines = bench.path("keyed")
+    with open(lines, "w", encoding="ascii") as f:
+        f.writelines(f"k{n}:{n:080}\n" for n in range(bench.lines_count))
+
+    def load(count):
+        # The directories stay, because many freed inodes would slow down the next creation.
+        return 1e3 * bench.seconds([bench.spool, "-q", "-d", bench.fresh("log"), "produce", "t", lines, "-K:",
+                                    "--partitions", str(count)])
+
+    bench.row("partitions-new", "ms", *bench.turns(3, lambda: load(1000), lambda: load(12)), "ratio", 4)
+
+
 def main():
     parser = argparse.ArgumentParser(usage="partitions.py [OPTIONS]; see the head of the file")
     parser.add_argument("--spool", default=os.environ.get("SPOOL", "build/release/spool"))
@@ -70,7 +84,9 @@ def main():
     with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
         bench = run.Bench(os.environ["SPOOL"], args.quick, root)
         for (name, unit, limit), ours, reference in zip(LIMITS, many, few, strict=True):
-            row = bench.row(f"partitions-{name}", unit, ours, reference, "ratio", limit)
+            bench.row(f"partitions-{name}", unit, ours, reference, "ratio", limit)
+        new_partitions(bench)
+        for row in bench.rows:
             print(json.dumps(row), flush=True) if args.json else run.show(row)
 
 

@@ -55,6 +55,11 @@ class Totals(search.Search):
                                                 for key, total in got.items() for name, value in total.items()):
             raise SystemExit("totals.py: the totals differ from DuckDB's")
 
+    def await_compaction(self):
+        """A state topic is compacted in the background, which must end before the directory is removed."""
+        while any(Path(self.root).glob("**/spool.due")):
+            time.sleep(0.1)
+
     def totals(self, name):
         if not shutil.which("duckdb"):
             raise SystemExit("totals.py: duckdb is not installed")
@@ -90,9 +95,32 @@ class Totals(search.Search):
         for kind, options in (("printed", []), ("stored", ["-g", "users", "--to", "user-totals"])):
             peak = self.peak([self.spool, "consume", "users", *STATS, *options])
             yield self.row(f"{name}-{kind}", "MB", peak / run.MB, 0, "most", 150)
-        # The state topic is compacted in the background, which must end before the directory is removed.
-        while any(Path(self.root).glob("**/spool.due")):
-            time.sleep(0.1)
+        self.await_compaction()
+
+    def cron(self, name):
+        """Runs of a stage with a million keys, without input and with one record."""
+        self.seconds([self.spool, "-q", "produce", "cron", self.sales("cron")])
+        job = [self.spool, "consume", "cron", *STATS, "-g", "cron", "--to", "cron-totals"]
+        self.seconds(job)
+        self.await_compaction()
+        record = self.path("record")
+        Path(record).write_text(sale(0, 0, random.Random(1)), "ascii")
+
+        def with_record():
+            self.seconds([self.spool, "-q", "produce", "cron", record])
+            return self.cpu_ms(job)
+
+        yield self.row(f"{name}-idle", "ms", *self.turns(self.runs, partial(self.cpu_ms, job), with_record), "ratio",
+                       0.1)
+        yield self.row(f"{name}-idle-memory", "MB", self.peak(job) / run.MB, 0, "most", 30)
+        self.await_compaction()
+
+    def append(self, name):
+        """Arrays of 50,000 elements, against arrays of 50 from the same records."""
+        self.seconds([self.spool, "-q", "produce", "ids", self.sales("ids")])
+        jobs = (partial(self.cpu_ms, [self.spool, "consume", "ids", "--by", f".id % {keys}", "--reduce",
+                                      "$state + [.id]"], self.path("out")) for keys in (20, 20_000))
+        yield self.row(name, "ms", *self.turns(self.runs, *jobs), "ratio", 1.5)
 
     def streams(self, name):
         """The elapsed time of a stored count. That of Kafka Streams leaves out the start of its JVM."""
@@ -110,7 +138,7 @@ class Totals(search.Search):
                       f"{topic}-streams", str(records)], stdout=out)
         yield self.row(name, "ms", ours * 1e3, float(Path(out).read_text(encoding="ascii").split()[-1]) * 1e3, "ratio")
 
-    CASES = (("totals", totals), ("memory", memory), ("streams", streams))
+    CASES = (("totals", totals), ("memory", memory), ("cron", cron), ("append", append), ("streams", streams))
 
 
 if __name__ == "__main__":
