@@ -81,6 +81,15 @@ def test_a_run_without_input_checks_the_job(root):
         equal(table(run), {"a": 20, "b": 10})
 
 
+def test_a_run_without_input_joins_totals_with_their_rows(root):
+    for run in each_backend(prepare(root)):
+        put(run, "aab")
+        run("produce names -K:", text="a:Ann\n")
+        run(JOB)
+        run(f"""{JOB} --lookup n names --jq '.value = ($n[.key] // "none")'""")
+        equal(table(run), {"a": "Ann", "b": "none"})
+
+
 def test_a_run_without_input_stores_pending_totals(root):
     for run in each_backend(prepare(root)):
         put(run, "ab")

@@ -22,6 +22,14 @@ constexpr int kTrickleMs = 25;
 /// The member is reported as blocked after stdout stalls this long.
 constexpr std::int64_t kBlockedMs = 1000;
 
+/// Returns whether a total itself looks up rows. A run may store totals without any input, as after
+/// an edit of their --jq.
+bool joins_totals(const JobOptions& job) {
+  if (!job.aggregate || !job.aggregate->gives_totals()) return false;
+  const auto joins = [](const auto& query) { return query && query->uses_outside_data(); };
+  return joins(job.aggregate->totals_jq) || joins(job.shape.key_from);
+}
+
 }  // namespace
 
 bool shares_stdout(const JobOptions& group) {
@@ -149,7 +157,8 @@ Result<void> ConsumeLoop::open(const Job& job) {
   // The tables are loaded before the group is joined, because a large one takes a while.
   if (!group_.tables.empty())
     subscription_.before_join = [this, &job]() -> Result<void> {
-      TRY_ASSIGN(feed_->tables, TableLoader::open(backend_, consumer_.options, job.table_schemas));
+      TRY_ASSIGN(feed_->tables, TableLoader::open(backend_, consumer_.options, job.table_schemas,
+                                                  joins_totals(group_)));
       return {};
     };
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
