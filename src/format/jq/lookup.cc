@@ -6,6 +6,7 @@
 #include "format/jq/field_watch.h"
 #include "format/jq/json_text.h"
 #include "format/jq/lookup_table.h"
+#include "format/jq/run_program.h"
 
 namespace spool::jq {
 namespace {
@@ -49,6 +50,24 @@ std::optional<std::string_view> key_text(Run& run, const Value& key, std::string
 }
 
 }  // namespace
+
+bool scan_row_field(Run& run, const Node& index, const Value& key, Value& out) {
+  const Node& lookup = *index.operands[0];
+  std::string spelling;
+  const auto text = key_text(run, key, spelling);
+  const auto row = text ? lookup.table->find(*text) : std::nullopt;
+  if (!row || row->type != nullptr || !row->value.starts_with('{')) return false;
+  // A scalar borrows this copy, so it outlasts the next look-up. Any other value would not.
+  const std::string_view copy = padded_copy(row->value, run.arena);
+  Document& document = thread_state().row;
+  document.borrow(copy);
+  const bool is_found = document.scan(copy) && document.find(index, out) && !out.is_absent() &&
+                        !out.is_container() && out.form != Form::kEscaped;
+  if (!is_found) return false;
+  note_presence(run, *lookup.watched, true);
+  note_presence(run, *index.watched, true);
+  return true;
+}
 
 bool eval_lookup(const Call& c) {
   return c.values(0, [&](const Value& given) {

@@ -46,6 +46,19 @@ def test_a_missing_row_stops_unless_the_program_allows_it(root):
         assert "g (+users) -> out" in "".join(run("groups status"))
 
 
+def test_a_scanned_row_gives_what_a_parsed_one_does(root):
+    run = Shell(root)
+    values = ['"ana"', r'"a\u00e9\n"', "1.50", "null", "true", "[1, 2]", '{"x": 1}', '"first","v":"second"']
+    rows = [f'{{"v":{value}}}' for value in values] + ['{"w":1}', "null", '{ "v" : 7 }']
+    put(run, "rows", *(f"{n}:{row}" for n, row in enumerate(rows)))
+    pairs = [(a, b) for a in range(len(rows)) for b in range(len(rows))]
+    run("produce t", text="".join(f'{{"a":{a},"b":"{b}"}}\n' for a, b in pairs))
+    scanned = run("consume t --lookup t rows --jq '{a: $t[.a].v, b: $t[.b].v}'")
+    equal(scanned, run("consume t --lookup t rows --jq '{a: ($t[.a] | .v), b: ($t[.b] | .v)}'"))
+    wanted = [json.loads(row) or {} for row in rows]
+    equal(list(map(json.loads, scanned)), [{"a": wanted[a].get("v"), "b": wanted[b].get("v")} for a, b in pairs])
+
+
 def test_a_number_finds_its_row_in_either_spelling(root):
     run = Shell(root)
     run("produce t --key-from .id", text='{"id":7.0,"n":1}\n{"id":1.50,"n":2}\n{"id":8,"n":3}\n')
