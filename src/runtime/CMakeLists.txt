@@ -1,1 +1,1 @@
-spool_library(spool_format HOT_BATCH 20 HOT output.cc PUBLIC spool_directory)
+spool_library(spool_format HOT_BATCH 26 HOT output.cc PUBLIC spool_directory)
