@@ -25,6 +25,15 @@ std::size_t merge_open_max(std::size_t readers) {
   return std::max<std::size_t>(most, 1);
 }
 
+/// Other partitions take their turns before the record is used. A processor foresees the reads of
+/// only a few of them.
+void prefetch_value_and_next(const RecordView& record) {
+  if (!record.value) return;
+  const auto value = reinterpret_cast<std::uintptr_t>(record.value->data());
+  for (const std::size_t ahead : {std::size_t{64}, record.value->size(), record.value->size() + 64})
+    __builtin_prefetch(reinterpret_cast<const void*>(value + ahead));
+}
+
 }  // namespace
 
 TimeMerge::TimeMerge(const std::vector<PartitionReader*>& readers, Order order, Access access)
@@ -61,6 +70,7 @@ Result<bool> TimeMerge::advance(PartitionReader& reader) {
   TRY_ASSIGN(const bool got, reader.next());
   if (got) {
     if (new_batch) account(reader);
+    prefetch_value_and_next(reader.record());
     return true;
   }
   forget(&reader);

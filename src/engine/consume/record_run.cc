@@ -13,7 +13,7 @@ void RecordRun::begin(const TopicPartition& at, std::span<const JsonQuery> where
   clear();
 }
 
-[[gnu::always_inline]] inline bool RecordRun::append_lent(const RecordView& record) {
+bool RecordRun::append(const RecordView& record) {
   if (!record.value) return false;
   const JsonInput input{
       {record.value->data(), record.value->size()}, &record, at_->topic, at_->partition.value()};
@@ -34,19 +34,13 @@ void RecordRun::begin(const TopicPartition& at, std::span<const JsonQuery> where
   return true;
 }
 
-bool RecordRun::append(const RecordView& record, const RecordIterator& batch) {
-  LentRecords lent(batch);
-  lent.lend(record);
-  return append_lent(record);
-}
-
 bool RecordRun::append_next(RecordIterator& records, std::int64_t count) {
   LentRecords lent(records);
   for (; count > 0; --count) {
     const RecordView* const record = records.next();
     if (record == nullptr) return false;
     lent.lend(*record);
-    if (!append_lent(*record)) return false;
+    if (!append(*record)) return false;
   }
   return true;
 }

@@ -23,8 +23,8 @@ class RecordRun {
 
   /// Empties the run. A later record is selected if it passes all of `where`. It borrows both.
   void begin(const TopicPartition& at, std::span<const JsonQuery> where);
-  /// Appends a record of `batch`. Returns false if it is unusual.
-  [[nodiscard]] bool append(const RecordView& record, const RecordIterator& batch);
+  /// Returns false if the record is unusual.
+  [[nodiscard]] bool append(const RecordView& record);
   /// Appends the next `count` records. Returns false at one that is unusual or malformed.
   [[nodiscard]] bool append_next(RecordIterator& records, std::int64_t count);
   /// Returns the number of appended records, including those that are not selected.
@@ -49,7 +49,6 @@ class RecordRun {
   virtual void clear() = 0;
   /// Keeps what the sink needs of a selected record. Returns false if it is unusual.
   [[nodiscard]] virtual bool keep(const JsonInput& input) = 0;
-  [[nodiscard]] bool append_lent(const RecordView& record);
 
   const TopicPartition* at_ = nullptr;
   std::span<const JsonQuery> where_;

@@ -255,10 +255,9 @@ void RecordFeed::offer_runs(ConsumedPartition& p) {
 /// usual path. Returns whether it was taken.
 bool RecordFeed::offer_current(ConsumedPartition& p) {
   // The last record of a batch takes the usual path, on which a sink checks its memory.
-  const RecordIterator* const rest = p.rest_of_batch();
-  if (rest == nullptr || rest->left() == 0 || !context_.counters().has_read_any()) return false;
+  if (p.between_batches() || !context_.counters().has_read_any()) return false;
   run_->begin(p.at(), context_.filter.where());
-  return run_->append(p.record(), *rest) && run_->deliver(context_, sink_, p).records > 0;
+  return run_->append(p.record()) && run_->deliver(context_, sink_, p).records > 0;
 }
 
 void RecordFeed::note_activity() {
