@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """topics, groups and reset-offsets agree on a directory and with -b, and need few access rights."""
 
 import json

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # replay between directories and clusters, both ways: the same records in the same partitions, with
 # the same options. The cluster is a served directory.
 . "$(dirname "$0")/../common.sh"

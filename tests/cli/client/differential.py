@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Runs generated command sequences on a directory, on a served directory, with -b, and with -b without the
 native fast paths. On the directories, some steps use libspool. Stdout, exit status and committed offsets must
 match. $SPOOL is the binary to test."""

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: sample
+# ctest: slow sample
 """Commands handle many topics together, and still give each topic its own outcome."""
 
 import json

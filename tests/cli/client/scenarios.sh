@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: long sample
+# ctest: slow long sample
 # The same commands print the same, and end with the same status, in a directory, in one that a
 # server has, and on a cluster: a served directory, and with $SPOOL_TEST_CLUSTER that one too. On
 # stderr only whether anything is said is compared: a cluster has its own words.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: slow threads
 """consume filters and formats a large log on several threads. The result must equal that of the
 path that formats record by record, which -u selects.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: slow threads
 """--csv reads the fields of a record without a query for each, and formats `*` on several threads."""
 
 import csv

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Long runs of plain records are printed in a way of their own: what it prints, commits and says is
 # what the way for all records does.
 . "$(dirname "$0")/../common.sh"

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """-n agrees with tail(1) on one partition, and with a merge of their tails on several, whatever the timestamps."""
 
 import heapq

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A stage or replay that mixes partitions stores its backlog in timestamp order, and each record once.
 
 SPOOL_SEED chooses the partitions' records and the points at which runs stop.

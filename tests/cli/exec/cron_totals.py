@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A run of stored totals reads and syncs only what its new records need."""
 
 import json

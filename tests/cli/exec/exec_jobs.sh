@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads long
+# ctest: slow threads long
 # -j, what a job is given, copies with --to, and jobs that misbehave or are killed.
 # shellcheck source=../common.sh disable=SC2016  # the commands expand their own variables
 . "$(dirname "$0")/../common.sh"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: slow long
 """Random kills of spool, the worker and the broker leave each result once, and each key in order.
 
 KILLS sets the number of kills for each pipeline, and SPOOL_SEED their order.

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A job that outlasts the client's timeouts runs once, even if another member joins meanwhile.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

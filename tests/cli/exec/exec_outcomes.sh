@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # The table of outcomes, for a command per record, with -j, for batches and for streams.
 # shellcheck disable=SC2016  # the commands expand them
 . "$(dirname "$0")/../common.sh"

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # --exec: a record is committed when its command succeeded; --ack-fd: when its reader says so.
 . "$(dirname "$0")/../common.sh"
 

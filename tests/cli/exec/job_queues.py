@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Queues of calls: tries, streaks of failures, failed stages, endless output, and the search in a stream."""
 
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: seeded threads
+# ctest: slow seeded threads
 """With --lookup, a record sees every row that was committed before it, while the table changes.
 
 SPOOL_SEED chooses the changes.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads sample
+# ctest: slow threads sample
 """--lookup gives each record its row or stops, and a pattern in --to routes results to the topics that they name."""
 
 import json

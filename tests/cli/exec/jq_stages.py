@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Storing with --jq, --key-from and --timestamp-from: each record gives all of its results once, or none."""
 
 import json

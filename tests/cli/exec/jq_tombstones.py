@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: seeded
+# ctest: slow seeded
 """Tombstones follow their records through --jq and --exec, and results name their targets."""
 
 import hashlib

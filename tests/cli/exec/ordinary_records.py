@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A blank value does not stop a job, and one record's time in seconds is only a bad record."""
 
 import os

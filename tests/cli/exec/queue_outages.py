@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Every good job of a queue runs once its service is back, whatever bad jobs, outages and restarts came before."""
 
 import os

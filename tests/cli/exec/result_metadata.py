@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """What a result inherits from its record, and what a job does with a record that it cannot test."""
 
 import time

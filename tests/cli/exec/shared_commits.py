@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Files under --jq and dead letters in a backlog share transactions. Files under --exec do not."""
 
 import gzip

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A copy of a table keeps no outdated row, and a tombstone deletes the right row or is a bad record."""
 
 import os

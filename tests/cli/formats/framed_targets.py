@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A job that decodes values appends no unencoded result to a topic whose newest value is framed."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Variables, decimals, merges and times in expressions, and what their errors and warnings say."""
 
 import decimal

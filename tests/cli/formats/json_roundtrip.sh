@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # consume -J | produce -J loses nothing: times, partitions, nulls, bytes, headers twice.
 . "$(dirname "$0")/../common.sh"
 

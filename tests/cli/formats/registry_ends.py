@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Replay between two schema registries, writing for a JSON Schema, and Python's Protobuf indexes."""
 
 import contextlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A schema file without a registry: one id for an Avro file, Protobuf's defaults, and string keys."""
 
 import json

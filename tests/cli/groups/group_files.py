@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The files of groups and jobs do not pile up, and histories do not burden a backup."""
 
 import os

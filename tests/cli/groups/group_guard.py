@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A look is refused in the group of a stage, a program or another application."""
 
 import os

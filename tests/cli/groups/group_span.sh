@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Where the members of a group begin and end when that is said, in a directory and on a cluster.
 . "$(dirname "$0")/../common.sh"
 

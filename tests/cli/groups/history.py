@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """What groups history shows, which runs warn, and what --undo=N restores, on both backends."""
 
 import json

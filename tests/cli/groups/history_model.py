@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Runs, members, kills, resets, copies, deletions and undos in a seeded order, on both backends.
 
 After each step the group's offsets and its history equal a model's. SPOOL_SEED and SPOOL_ROUNDS choose the steps.

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Records that were deleted unread fail the one run that finds them, after it has done its work."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """consume -g warns of another application's offsets, and only of those, after any moves from any machine."""
 
 import os

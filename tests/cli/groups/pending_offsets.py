@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Deleting a topic drops the offsets that an open transaction holds for it, and no others."""
 
 import signal

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: slow threads
 """A plain pipe commits only what its reader has come back after."""
 
 import os

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A stage whose group is mistyped, renamed or deleted does not repeat or skip records in silence.
 
 SPOOL_SEED chooses the model's records and stages."""

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """reset-offsets refuses the moves that skip or recount records by mistake, and its hints lead on."""
 
 import os

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Undo points, new groups and times of reset-offsets: in a directory, and with -b by both clients.
 . "$(dirname "$0")/../common.sh"
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """What a named job reports, what groups status prints, and the lag checks after a loss."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A state lasts as long as its cause, dead letters can alert, and reports arrive and spoil nothing."""
 
 import json

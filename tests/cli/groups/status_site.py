@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """groups status names the broken job of a small site, and is OK after the repair and on a quiet night.
 
 Time passes by rewriting the times in the reports.

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # With --transaction, a file that ends inside a JSON value fails whole, whatever happens to bad records.
 . "$(dirname "$0")/../common.sh"
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A record that the target's retention would delete on arrival is bad, in produce, stages and replay."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A record that fits max.message.bytes at gzip's level 6, but not with the fast default, is still stored."""
 
 import random

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: seeded
+# ctest: slow seeded
 """Invariant: a key stays in one partition, whichever client placed it, and whatever dump it comes from."""
 
 import os

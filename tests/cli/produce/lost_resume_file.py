@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A job whose resume file is missing, or is a copy, does not store its input again by accident."""
 
 import gzip

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A key goes to the partition where Java's client (murmur2, the default) or librdkafka (crc32) puts
 # it.
 . "$(dirname "$0")/../common.sh"

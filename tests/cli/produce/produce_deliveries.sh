@@ -1,6 +1,6 @@
 #!/bin/sh
 # --resume --transaction: each finished file is stored whole or not at all.
-# ctest: sample
+# ctest: slow sample
 . "$(dirname "$0")/../common.sh"
 
 got() {

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Random histories of a log's files, with runs of produce --resume and kills between the steps.
 
 Invariant: every line is stored once; or it was destroyed unread, and a report names its file.

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Which files are deliveries, folders in --exclude, and rotations into another folder.
 . "$(dirname "$0")/../common.sh"
 need gzip

@@ -1,6 +1,6 @@
 #!/bin/sh
 # --after delete needs a load that stores all of the file.
-# ctest: sample
+# ctest: slow sample
 . "$(dirname "$0")/../common.sh"
 
 scene=0

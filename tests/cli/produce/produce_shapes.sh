@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # produce --input, --skip-lines and --record-start, and the warnings about input that is misread.
 . "$(dirname "$0")/../common.sh"
 

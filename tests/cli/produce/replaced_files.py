@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Files that are replaced under their name: an export that changes back, a corrected rotation, an empty file.
 
 $SPOOL_SEED chooses the exports."""

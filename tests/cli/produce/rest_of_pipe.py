@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """produce and a signal. Invariant: every line that was written before the signal is stored, in order.
 
 With an external program, --rate or --transaction, the unread lines stay in the pipe. $SPOOL_SEED chooses the writes."""

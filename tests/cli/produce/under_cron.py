@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: seeded
+# ctest: slow seeded
 """A job that runs in another folder, without its variables, or after one of its ends was restored."""
 
 import gzip

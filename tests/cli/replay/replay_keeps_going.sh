@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A repeated verbatim copy after gaps, deleted and rewound groups; compaction during a copy or dump.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # replay --verbatim: the same bytes at the same offsets, of any log; a copy goes on where it ended,
 # and anything else in its place is refused.
 . "$(dirname "$0")/../common.sh"

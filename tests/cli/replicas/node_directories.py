@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Local commands on a node's directory: replication factors, stale reads and a backup's hints."""
 
 import contextlib

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """`spool serve users`, `acls` and `quotas` behave the same offline, on a served directory and with -b."""
 
 import os

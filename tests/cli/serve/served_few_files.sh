@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A server with fewer descriptors than partitions: those that were used longest ago are closed.
 . "$(dirname "$0")/../common.sh"
 

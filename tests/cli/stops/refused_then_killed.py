@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The limit of a topic or the input changes after a kill, for which an earlier resume file stands."""
 
 from pathlib import Path

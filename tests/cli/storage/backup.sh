@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # topics backup: what a backup has, what a rerun copies, and what it keeps or refuses.
 . "$(dirname "$0")/../common.sh"
 

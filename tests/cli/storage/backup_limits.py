@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A backup keeps the records that a lowered retention limit deletes, and follows steady retention."""
 
 import ctypes

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Damage to synced records is reported and never truncated, in a copy of the directory too. Repair
 # salvages the intact batches of an unsynced tail that recovery truncated.
 . "$(dirname "$0")/../common.sh"

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Followers of a broker whose topic is restored, and passes their position, while it is stopped.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

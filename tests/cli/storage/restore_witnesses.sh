@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # Each kind of follower notices a restore, whatever has become of the last offset that it read.
 . "$(dirname "$0")/../common.sh"
 need_librdkafka

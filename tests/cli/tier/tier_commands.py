@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long sample
+# ctest: slow long sample
 """Tiered storage without a broker, on a file:// store: settings, readers, retention, copies and damage."""
 
 import json

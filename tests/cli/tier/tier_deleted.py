@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A deleted topic's objects stay for a week, in which a backup or the store restores the topic."""
 
 import json

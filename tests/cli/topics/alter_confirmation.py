@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """topics alter asks before it harms stored records, and only then."""
 
 import search_path  # noqa: F401

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: slow
 # A log that lives for ever under retention.bytes and retention.ms: its size, what readers that lag
 # are told, and that nothing goes unasked.
 . "$(dirname "$0")/../common.sh"

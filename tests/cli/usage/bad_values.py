@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The error for a bad duration, size or time names its option."""
 
 import re

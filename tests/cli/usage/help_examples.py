@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Every -h fits one screen, every --help groups its options by task, and their examples work."""
 
 import os

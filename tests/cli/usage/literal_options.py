@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """The command line means what it says: missing values, compact dates, a repeated -p, and tuning."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """Nothing typed is dropped in silence, a group owns its uncommitted partitions, and only terminals get reports."""
 
 import json

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: slow
 """A hint names what does the job, and works when it is pasted."""
 
 import json
