@@ -6,10 +6,11 @@ import json
 import os
 import re
 import shutil
+import subprocess
 from pathlib import Path
 
 import search_path  # noqa: F401
-from harness import Server, equal, eventually, main, wait_idle
+from harness import SPOOL, Server, equal, eventually, main, wait_idle
 from shell import Shell, each_backend
 
 FIXTURE = Path(__file__).resolve().parents[2] / "golden/totals-state-1.jsonl"
@@ -52,6 +53,23 @@ def test_only_a_changed_meaning_is_reported(root):
         assert run.said.count("warning") == 1 and "was made with" in run.said and named in run.said, run.said
         quiet(run, f"{job} {options}")
     equal(table(run, "out"), ["a=5"])
+
+
+def test_the_hint_of_a_restore_brings_the_totals_up_to_date(root):
+    run = Shell(prepare(root))
+    job = "consume t -g g --by . --to out"
+    put(run, "t", '"a"')
+    run(job)
+    run("topics backup copy")
+    put(run, "t", '"a"')
+    run(job)
+    run("topics delete out g.state -y")
+    run("topics restore copy")
+    subprocess.run(re.search("before it next starts; run: (.*)", run.said)[1], shell=True, check=True, cwd=run.folder,
+                   capture_output=True, env=os.environ | {"PATH": f"{Path(SPOOL).parent}:{os.environ['PATH']}"})
+    put(run, "t", '"a"')
+    quiet(run, job)
+    equal(table(run, "out"), ["a=3"])
 
 
 def test_a_stage_reads_several_topics(root):
