@@ -11,7 +11,8 @@ namespace spool {
 
 /// A timestamp from here on may be in microseconds or nanoseconds.
 inline constexpr std::int64_t kJsonMicrosMin = 1'000'000'000'000'000;
-/// A longer line is left to the general parser.
+/// The record of a longer line borrows from it, which saves a copy. If that line has an escape or
+/// embedded JSON, it is left to the general parser.
 inline constexpr std::size_t kSimpleLineMax = std::size_t{256} << 10;
 
 /// Fields may be missing or in any order. Returns false for any other form, and for every record
