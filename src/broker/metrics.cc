@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
