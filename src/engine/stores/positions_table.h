@@ -12,18 +12,17 @@ inline constexpr const char* kCreatePositions =
     "appended integer not null default 0, other_keys integer not null default 0, "
     "primary key (job, target, topic, part))";
 
-/// The rows for one target. Borrows the database and the table. Only create() and read() work
+/// The rows for one target. Borrows the database and the table. Only read() works
 /// outside a transaction.
 class PositionsTable {
  public:
   PositionsTable(Database& db, const SqlTable& target) : db_(db), target_(target) {}
 
-  /// Does nothing if the table exists, so only the first run needs the right to create it.
-  [[nodiscard]] Result<void> create();
   [[nodiscard]] Result<std::vector<StorePosition>> read();
   /// What all positions of one job say.
   struct JobFacts {
     bool has_other_keys = false;
+    bool has_appended = false;
     bool is_of_other_table = false;  ///< The job has stored records, but the target had another id.
   };
   [[nodiscard]] Result<JobFacts> facts_of(const std::string& job);
@@ -31,8 +30,8 @@ class PositionsTable {
   [[nodiscard]] Result<void> move(PositionMoves moves);
   /// Adds `history` to the positions that have moved.
   [[nodiscard]] Result<void> remember(PositionMoves moves, RowHistory history);
-  /// Clears the history of all jobs if the target has no rows.
-  [[nodiscard]] Result<void> forget_if_empty();
+  /// Clears the history of all jobs, for a target that has no rows.
+  [[nodiscard]] Result<void> forget();
 
  private:
   Database& db_;

@@ -38,7 +38,8 @@ constexpr const char* kPostgresDescribe = R"sql(
       case when relkind = 'v' then 'v' end,
       case when relpersistence <> 'p' or exists (select from pg_partition_tree(c.oid)
         join pg_class p on p.oid = relid where p.relpersistence <> 'p') then 'u' end,
-      case when relkind in ('r', 'p') and not relhasrules and not relrowsecurity then 'c' end)
+      case when relkind in ('r', 'p') and not relhasrules and not relrowsecurity then 'c' end,
+      (select 'g' from pg_constraint where conrelid = c.oid and conname = 'spool_adds_columns'))
       as letters
     from pg_class c where relkind in ('r', 'p', 'v', 'f') and c.oid = coalesce(
       case when $1::text ~ '^(("([^"]|"")+"|[^\s."]+)(\.(?!$)|$)){1,2}$' then to_regclass($1) end,
@@ -49,6 +50,8 @@ constexpr const char* kPostgresDescribe = R"sql(
     case when e.typoutput::text in ('json_out', 'jsonb_out') then 'json'
       when e.typoutput::text = 'byteaout' then 'bytes'
       when e.typoutput::text in ('int2out', 'int4out', 'int8out') then 'integer'
+      when e.typoutput::text = 'numeric_out' then 'decimal'
+      when e.typoutput::text = 'boolout' then 'boolean'
       when e.typoutput::text = 'timestamp_out' then 'timestamp'
       when e.typoutput::text = 'timestamptz_out' then 'timestamptz'
       when e.typcategory = 'S' then 'text' end,
@@ -63,6 +66,15 @@ constexpr const char* kPostgresDescribe = R"sql(
       case when t.typcategory = 'A' then coalesce(base.typelem, t.typelem) else t.oid end
     left join pg_index on indrelid = attrelid and indisprimary
   where attnum > 0 and not attisdropped order by attnum)sql";
+
+/// A plain name, with or without a schema, is read as SQL does. Any other is taken as it is
+/// written.
+constexpr const char* kPostgresNewName = R"sql(
+  select format('%s.%I',
+    quote_ident(coalesce(parts[cardinality(parts) - 1], current_schema(), 'public'))::regnamespace,
+    parts[cardinality(parts)]::name)
+  from (select case when $1::text ~ '^[[:alpha:]_]\w*(\.[[:alpha:]_]\w*)?$' or $1 ~ '"'
+    then parse_ident($1) else array[$1] end) as given (parts))sql";
 
 /// Appends a value in the text format of COPY.
 void append_copy_value(const SqlValue& value, std::string& out) {
@@ -96,6 +108,7 @@ class PostgresDatabase final : public Database {
     TRY(library.found_all());
     url_ = url;
     rows_max = 64;
+    has_types = true;
     before_values = "overriding system value ";
     // libpq would quote a bad URL, or the part of a password that it takes for something else.
     PQconninfoOption* const options = PQconninfoParse(url.c_str(), nullptr);
@@ -182,6 +195,13 @@ class PostgresDatabase final : public Database {
   Result<std::optional<SqlTable>> describe(const std::string& table) override {
     TRY_ASSIGN(const Rows rows, query(kPostgresDescribe, {{table}}));
     return described_table(rows);
+  }
+  Result<std::string> name_of_new(const std::string& table) override {
+    TRY_ASSIGN(const Rows rows, query(kPostgresNewName, {{table}}));
+    return rows.at(0).at(0);
+  }
+  Result<void> exclude_others() override {
+    return send("lock table spool_positions in share row exclusive mode", {}, {});
   }
   Result<void> begin() override {
     TRY(send("begin", {}, {}));

@@ -23,6 +23,7 @@ struct StoreItem {
   bool has_key = false;
   bool is_tombstone = false;
   bool is_unordered = false;  ///< It has no key, and its topic has several partitions.
+  bool is_new = false;        ///< Its row must not exist yet, as that of a first total.
 };
 using StoreItems = std::span<const StoreItem* const>;
 
@@ -88,7 +89,7 @@ class RecordStore {
 };
 
 /// These only check the options, and write nothing. The store borrows `context`.
-[[nodiscard]] Result<std::unique_ptr<RecordStore>> open_table_store(const SinkContext& context);
+[[nodiscard]] Result<std::unique_ptr<RecordStore>> open_table_store(SinkContext& context);
 [[nodiscard]] Result<std::unique_ptr<RecordStore>> open_file_store(const SinkContext& context);
 /// Returns a store that prints to `out` what `target` would store.
 [[nodiscard]] Result<std::unique_ptr<RecordStore>> open_preview_store(

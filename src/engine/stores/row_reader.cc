@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "engine/consume/record_filter.h"
+#include "engine/stores/new_columns.h"
 #include "format/escapes.h"
 
 namespace spool {
@@ -16,13 +17,29 @@ void skip_json_blanks(std::string_view& json) {
     json.remove_prefix(1);
 }
 
+/// spool has chosen the type of such a column, so the database must not convert "007" or 1 for it.
+Result<void> check_chosen_type(std::string_view json, const SqlColumn& column) {
+  const bool is_number = json[0] == '-' || is_digit(json[0]);
+  if (json[0] == 'n' || column.is_array ||
+      (column.type == SqlColumn::Type::kBoolean
+           ? json[0] == 't' || json[0] == 'f'
+           : column.type != SqlColumn::Type::kDecimal || is_number))
+    return {};
+  return fail(
+      Errc::kInvalid,
+      fmt::format("the field {} has another JSON type than its column", in_quotes(column.name)),
+      {"convert it with --jq, or change the column's type to text, which takes any value"});
+}
+
 }  // namespace
 
-RowReader::RowReader(std::string table, std::vector<SqlColumn> columns, bool has_jq)
-    : table_(std::move(table)), columns_(std::move(columns)), has_jq_(has_jq) {
+RowReader::RowReader(std::string name, const SqlTable& table, bool has_jq)
+    : table_(std::move(name)), columns_(table.columns), has_jq_(has_jq), grows_(table.grows) {
   for (const SqlColumn& column : columns_)
     key_shape_ += column.is_key ? '1' : '0';
   first_key_ = key_shape_.find('1');
+  takes_record_key_ = has_primary_key() && key_shape_.rfind('1') == first_key_ &&
+                      columns_[first_key_].name == kRecordKeyColumn.name;
 }
 
 Result<void> RowReader::read_row(std::string_view& json, TableRow& out) {
@@ -31,7 +48,12 @@ Result<void> RowReader::read_row(std::string_view& json, TableRow& out) {
   if (!json.starts_with('{') || !take_json_members(json, members_) || members_.empty())
     return no_object(whole);
   skip_json_blanks(json);
-  return read_members(out);
+  TRY(read_members(out));
+  // There, a row replaces the earlier one, so that no column keeps an outdated value.
+  for (std::size_t i = 0; grows_ && i < columns_.size(); ++i)
+    if (!columns_[i].is_key && !columns_[i].is_generated && std::exchange(out.shape[i], '1') == '0')
+      out.values[i] = {"null", SqlValue::Kind::kNull};
+  return {};
 }
 
 Unexpected RowReader::no_object(std::string_view json) const {
@@ -50,16 +72,20 @@ Result<void> RowReader::read_members(TableRow& out) {
   out.shape.assign(columns_.size(), '0');
   std::size_t likely = 0;
   for (const JsonMember& member : members_) {
-    TRY_ASSIGN(const std::size_t index, find_column(member.name, likely));
+    const auto found = find_column(member.name, likely);
+    // Null has no type, so its column comes with the first other value.
+    if (!found && grows_ && member.value == "null") continue;
+    TRY_ASSIGN(const std::size_t index, found);
     likely = index + 1;
     const SqlColumn& column = columns_[index];
     if (column.is_generated) continue;
     if (std::exchange(out.shape[index], '1') == '1')
       return fail(Errc::kInvalid,
                   fmt::format("two fields name the column {}", in_quotes(column.name)));
+    if (grows_) TRY(check_chosen_type(member.value, column));
     TRY(convert_json(member.value, column, out.values[index]));
   }
-  if (out.shape.find('1') != out.shape.npos) return {};
+  if (out.shape.find('1') != out.shape.npos || (grows_ && !columns_.empty())) return {};
   return fail(Errc::kInvalid, "the row has only fields for generated columns");
 }
 
@@ -96,6 +122,12 @@ std::optional<std::string_view> RowReader::payload() const {
 }
 
 bool RowReader::read_key(std::string_view key, TableRow& out) {
+  if (takes_record_key_) {
+    out.values.resize(columns_.size());
+    out.shape = key_shape_;
+    set_record_key(key, out);
+    return true;
+  }
   if (!has_primary_key() || key.empty()) return false;
   const auto scan = [this](std::string_view json) {
     return take_json_members(json, members_) && json.empty();

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/stores/json_members.h"
-#include "engine/stores/sql_value.h"
+#include "engine/stores/database.h"
+#include "format/json_members.h"
 
 namespace spool {
 
@@ -20,11 +20,18 @@ struct TableRow {
 /// Errc::kInvalid means a bad record.
 class RowReader {
  public:
-  /// `table` is the name for messages. `has_jq` says that the rows are the results of --jq.
-  RowReader(std::string table, std::vector<SqlColumn> columns, bool has_jq);
+  /// `name` is that for messages. `has_jq` says that the rows are the results of --jq.
+  RowReader(std::string name, const SqlTable& table, bool has_jq);
 
   [[nodiscard]] const std::vector<SqlColumn>& columns() const { return columns_; }
   [[nodiscard]] bool has_primary_key() const { return first_key_ != std::string::npos; }
+  /// Returns whether the primary key is kRecordKeyColumn.
+  [[nodiscard]] bool takes_record_key() const { return takes_record_key_; }
+  void set_record_key(std::string_view key, TableRow& out) const {
+    out.values[first_key_] = {std::string(key)};
+    out.shape[first_key_] = '1';
+  }
+  [[nodiscard]] bool grows() const { return grows_; }
 
   /// Takes one object, and the blanks around it, off `json`.
   [[nodiscard]] Result<void> read_row(std::string_view& json, TableRow& out);
@@ -45,6 +52,8 @@ class RowReader {
   const std::string table_;
   const std::vector<SqlColumn> columns_;
   const bool has_jq_;
+  const bool grows_;
+  bool takes_record_key_ = false;
   std::string key_shape_;  ///< This is the shape of a row that has only the primary key.
   std::size_t first_key_ = std::string::npos;
   // These are scratch space.

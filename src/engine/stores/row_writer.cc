@@ -23,11 +23,11 @@ RowWriter::RowWriter(Database& db, const SqlTable& table, const std::string& nam
       table_(table.name),
       takes_copy_(table.takes_copy),
       reporter_(std::move(reporter)),
-      reader_(name, table.columns, has_jq) {}
+      reader_(name, table, has_jq) {}
 
 bool RowWriter::fits(const SqlTable& table) const {
   return table.name == table_ && table.takes_copy == takes_copy_ &&
-         table.columns == reader_.columns();
+         table.grows == reader_.grows() && table.columns == reader_.columns();
 }
 
 Result<void> RowWriter::apply(StoreItems items, ItemRange range) {
@@ -54,7 +54,7 @@ Result<void> RowWriter::apply_all(StoreItems items, ItemRange range) {
       TRY(read_tombstone(item));
       TRY(delete_row(i));
     } else {
-      TRY(read_rows(item, [&] { return add_row(i, item.is_unordered); }));
+      TRY(read_rows(item, [&] { return add_row(i, item); }));
     }
   }
   TRY(send_run());
@@ -75,6 +75,9 @@ Result<void> RowWriter::read_rows(const StoreItem& item, Take take) {
   do {
     const ItemRange blamed = db_.blamed;
     TRY(reader_.read_row(rest, row_));
+    if (reader_.takes_record_key() && !rest.empty())
+      return fail(Errc::kInvalid, "the record has several rows, but its key stores only one");
+    if (reader_.takes_record_key() && item.has_key) reader_.set_record_key(item.name, row_);
     for (std::size_t i = 0; i < columns.size(); ++i)
       if (columns[i].is_key &&
           (row_.has(i) ? row_.values[i].kind == SqlValue::Kind::kNull : columns[i].is_required))
@@ -106,9 +109,9 @@ Result<void> RowWriter::read_tombstone(const StoreItem& item) {
 }
 
 /// Adds `row_` to the run.
-Result<void> RowWriter::add_row(std::size_t index, bool is_unordered) {
+Result<void> RowWriter::add_row(std::size_t index, const StoreItem& item) {
   const std::vector<SqlColumn>& columns = reader_.columns();
-  bool has_key = reader_.has_primary_key();
+  bool has_key = reader_.has_primary_key() && !item.is_new;
   bool is_partial = false;
   bool changes_row = false;
   for (std::size_t i = 0; i < columns.size(); ++i) {
@@ -116,7 +119,7 @@ Result<void> RowWriter::add_row(std::size_t index, bool is_unordered) {
     is_partial = is_partial || (!row_.has(i) && columns[i].is_needed);
     changes_row = changes_row || (row_.has(i) && !columns[i].is_key);
   }
-  const bool watches = is_unordered && changes_row && !has_warned_of_order_;
+  const bool watches = item.is_unordered && changes_row && !has_warned_of_order_;
   const Method method = !has_key ? Method::kAppend : watches ? Method::kWatch : Method::kUpsert;
   if (!has_key) history.has_appended = true;
   // An upsert would fail on NOT NULL before it finds the row.

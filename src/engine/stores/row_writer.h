@@ -55,7 +55,7 @@ class RowWriter {
   template <class Take>
   [[nodiscard]] Result<void> read_rows(const StoreItem& item, Take take);
   [[nodiscard]] Result<void> read_tombstone(const StoreItem& item);
-  [[nodiscard]] Result<void> add_row(std::size_t index, bool is_unordered);
+  [[nodiscard]] Result<void> add_row(std::size_t index, const StoreItem& item);
   [[nodiscard]] Result<bool> update_row(std::size_t index);
   [[nodiscard]] Result<void> delete_row(std::size_t index);
   /// Returns tests or assignments such as `"id" = $1` for the given columns of `row` that are in

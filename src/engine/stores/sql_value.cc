@@ -7,8 +7,8 @@
 
 #include "base/encoding.h"
 #include "base/text_file.h"
-#include "engine/stores/json_members.h"
 #include "format/escapes.h"
+#include "format/json_members.h"
 #include "format/json_string.h"
 
 namespace spool {
@@ -54,6 +54,22 @@ void simplify_integer(std::string& text) {
   const auto n = plain_decimal(text);
   if (n && n->fraction.empty())
     text = n->whole.empty() ? "0" : (n->is_negative ? "-" : "") + n->whole;
+}
+
+/// Returns whether SQLite's integer or double gives the number's digits back.
+bool fits_sqlite(std::string_view json) {
+  const auto digits_of = [](std::string_view text) {
+    std::string out(text.substr(0, text.find_first_of("eE")));
+    std::erase_if(out, [](char c) { return !is_digit(c); });
+    out.erase(out.find_last_not_of('0') + 1);
+    return out.erase(0, out.find_first_not_of('0'));
+  };
+  if (std::int64_t whole = 0; number(json, whole)) return true;
+  double real = 0;
+  if (!number(json, real)) return false;
+  const std::string digits = digits_of(json);
+  return digits.size() <= 15 || digits == digits_of(fmt::format("{}", real)) ||
+         digits == digits_of(fmt::format("{:.16e}", real));
 }
 
 /// Returns a time in UTC as SQL text. `fraction` is empty, or a dot and digits. The year is padded
@@ -182,7 +198,7 @@ Result<void> convert_json(std::string_view json, const SqlColumn& column, SqlVal
   if (first == 't' || first == 'f') out.kind = SqlValue::Kind::kBool;
   if (first != '-' && !is_digit(first)) return {};
   if (type == kTimestamp || type == kTimestampWithZone) return convert_epoch(column, out.text);
-  out.kind = SqlValue::Kind::kNumber;
+  if (type != kUntyped || fits_sqlite(json)) out.kind = SqlValue::Kind::kNumber;
   if (type == kInteger) simplify_integer(out.text);
   return {};
 }

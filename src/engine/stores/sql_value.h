@@ -19,6 +19,8 @@ struct SqlColumn {
     kJson,
     kBytes,
     kInteger,
+    kDecimal,
+    kBoolean,
     kTimestamp,
     kTimestampWithZone,
   };

@@ -14,19 +14,77 @@
 
 namespace spool {
 
+/// One path of --by or --unique.
+struct KeyPart {
+  std::string name;  ///< of its column
+  JsonQuery query;
+  bool iterates = false;  ///< It has `[]`, so it may have no result.
+};
+
+/// What a total keeps about one expression. Several columns may share it.
+struct Measure {
+  enum class Kind : std::uint8_t { kStats, kRanks, kValues };
+  Kind kind;
+  std::string name;    ///< It identifies the measure in a saved state.
+  std::string option;  ///< for messages
+  JsonQuery query;
+
+  [[nodiscard]] bool has_sketch() const { return kind != Kind::kStats; }
+};
+
+struct MeasureColumn {
+  enum class Function : std::uint8_t { kCount, kSum, kMin, kMax, kMean };
+  std::string name;
+  std::size_t measure = 0;
+  Function function = Function::kCount;  ///< of Kind::kStats
+  std::int64_t share = 0;                ///< of Kind::kRanks, in millionths
+};
+
 /// What a job with $state computes.
 struct AggregateOptions {
-  std::optional<JsonQuery> by;  ///< Without it, all records share one state.
-  std::optional<JsonQuery> stats;
+  std::optional<JsonQuery> by;  ///< It is all `keys`. Without it, all records share one state.
+  std::vector<KeyPart> keys;
+  std::vector<Measure> measures;  ///< They are sorted, so the order of the options is free.
+  std::vector<MeasureColumn> columns;
+  /// A total is a flat row with a count, and not a pair of `key` and `value`.
+  bool gives_rows = false;
+  bool is_unique = false;
   std::optional<JsonQuery> reduce;
-  std::optional<JsonQuery> jq;         ///< It has $state, and runs on each record.
-  std::optional<JsonQuery> totals_jq;  ///< It has none, and runs on each total.
-  std::int64_t window_ms = 0;
+  std::optional<JsonQuery> jq;         ///< It runs on each record, with $state or after --unique.
+  std::optional<JsonQuery> totals_jq;  ///< It runs on each total.
+  std::string window_name = "window";
+  std::int64_t window_ms = 0;  ///< With months, this is the most that a window can last.
+  int window_months = 0;
   std::int64_t within_ms = 0;
   std::optional<std::int64_t> printed_max;  ///< -c, if totals are printed
   ShapeOptions times;  ///< With --window or --within, --timestamp-from reads the input.
 
-  [[nodiscard]] bool gives_totals() const { return !jq; }
+  [[nodiscard]] bool gives_totals() const { return !jq && !is_unique; }
+  [[nodiscard]] bool has_measures() const { return gives_rows || !measures.empty(); }
+  /// Returns the names of the columns that identify a row.
+  [[nodiscard]] std::vector<std::string> key_names() const {
+    std::vector<std::string> out;
+    for (const KeyPart& part : keys)
+      out.push_back(part.name);
+    if (window_ms > 0) out.push_back(window_name);
+    return out;
+  }
+  [[nodiscard]] std::vector<std::string> column_names() const {
+    std::vector<std::string> out = key_names();
+    out.emplace_back("count");
+    for (const MeasureColumn& column : columns)
+      out.push_back(column.name);
+    return out;
+  }
+  /// Returns the expressions that may pass over a missing field.
+  [[nodiscard]] std::vector<JsonQuery> watched() const {
+    std::vector<JsonQuery> out;
+    for (const KeyPart& part : keys)
+      out.push_back(part.query);
+    for (const auto& query : {reduce, totals_jq})
+      if (query) out.push_back(*query);
+    return out;
+  }
 };
 
 struct ProgramOptions {
@@ -84,7 +142,7 @@ struct ProgramOptions {
   }
   /// The option that names the program, for messages.
   [[nodiscard]] std::string_view flag() const {
-    if (aggregate && !jq) return aggregate->stats ? "--stats" : "--reduce";
+    if (aggregate && !jq) return aggregate->reduce ? "--reduce" : "--by";
     if (has_program() && !has_command())
       return jq ? "--jq" : shape.key_from ? "--key-from" : "--timestamp-from";
     return pipes() ? "--pipe" : run.empty() ? "--exec" : "--run";

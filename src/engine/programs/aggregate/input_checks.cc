@@ -35,7 +35,7 @@ bool needs_time_order(const ConsumeOptions& options) {
   const AggregateOptions& job = *options.group.aggregate;
   // Read one after the other, the first partition could make the windows of the others look old.
   const bool forgets = job.window_ms > 0 && (options.follow || options.group.to);
-  return forgets || !(job.stats || counts_records(job));
+  return forgets || !(job.has_measures() || counts_records(job));
 }
 
 TimeMerge::TimeOf input_time_reader(const ConsumeOptions& options, RecordDecoder& decoder) {

@@ -5,37 +5,49 @@
 namespace spool {
 namespace {
 
-/// A record with a longer key and number is unusual. That bounds the memory of a run.
+/// A record with a longer key or value is unusual. That bounds the memory of a run.
 constexpr std::size_t kTermBytesMax = 1024;
 
 }  // namespace
 
 std::unique_ptr<RecordRun> TermRun::make(const AggregateOptions& options) {
-  const bool adds = options.stats || counts_records(options) ||
+  const bool adds = options.has_measures() || counts_records(options) ||
                     (options.reduce && jq::added_path(options.reduce->program()) != nullptr);
-  if (!adds || !options.gives_totals() || options.times.timestamp_from) return nullptr;
+  if (!adds || !options.gives_totals() || options.times.timestamp_from ||
+      std::ranges::any_of(options.keys, &KeyPart::iterates))
+    return nullptr;
   return std::make_unique<TermRun>(options);
 }
 
 void TermRun::clear() {
   terms_.clear();
-  text_.clear();
+  values_.clear();
+  texts_.release();
+  text_bytes_ = 0;
+}
+
+[[gnu::always_inline]] inline std::string_view TermRun::copy(std::string_view text) {
+  if (text.empty()) return {};
+  auto* const out = static_cast<char*>(texts_.allocate(text.size(), 1));
+  text_bytes_ += text.size();
+  return {out, text.copy(out, text.size())};
 }
 
 bool TermRun::keep(const JsonInput& input) {
-  TermReader::Term read;
-  if (!reader_.read_usual(input, read) || read.key.text.size() + read.number.size() > kTermBytesMax)
-    return false;
-  Term& term = terms_.emplace_back();
-  term.time = input.record->timestamp.value();
-  term.hash = StateTable::hash_of(read.key.text);
-  term.text_begin = static_cast<std::uint32_t>(text_.size());
-  term.key_size = static_cast<std::uint16_t>(read.key.text.size());
-  term.number_size = static_cast<std::uint16_t>(read.number.size());
-  term.key_is_json = read.key.is_json;
-  term.has_value = !read.number.empty() && term.value.parse(read.number);
-  text_.append(as_bytes(read.key.text));
-  text_.append(as_bytes(read.number));
+  TotalKey key;
+  if (!reader_.read_usual(input, key) || key.text.size() > kTermBytesMax) return false;
+  for (std::size_t i = 0; i < values_per_term_; ++i) {
+    const std::string_view text = reader_.usual_values()[i];
+    Measures::Value& value = values_.emplace_back(text);
+    if (text.size() > kTermBytesMax ||
+        (has_measures_ ? !measures_.parse(i, text, value) : !value.exact.parse(text))) {
+      values_.resize(terms_.size() * values_per_term_);
+      return false;
+    }
+    value.text = copy(value.text);
+  }
+  key.text = copy(key.text);
+  terms_.push_back({input.record->timestamp.value(), key, StateTable::hash_of(key.text)});
   return true;
 }
 

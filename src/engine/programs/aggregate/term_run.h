@@ -1,48 +1,51 @@
 #pragma once
-/// The keys and numbers of a run of records, for Aggregator::add_run().
+/// The keys and values of a run of records, for Aggregator::add_run().
+
+#include <memory_resource>
 
 #include "engine/consume/record_run.h"
+#include "engine/programs/aggregate/measures.h"
 #include "engine/programs/aggregate/term_reader.h"
-#include "format/jq/exact_number.h"
 
 namespace spool {
 
 /// It borrows the options.
 class TermRun final : public RecordRun {
  public:
-  /// Returns null unless the job is a count, a sum or --stats, by the records' own timestamps.
+  /// Returns null unless the job is a count, a sum or has measures, by the records' own timestamps.
   [[nodiscard]] static std::unique_ptr<RecordRun> make(const AggregateOptions& options);
-  explicit TermRun(const AggregateOptions& options) : reader_(options) {}
+  explicit TermRun(const AggregateOptions& options)
+      : reader_(options), measures_(options), has_measures_(options.has_measures()) {}
 
   struct Term {
     std::int64_t time;
+    TotalKey key;
     std::uint32_t hash;  ///< It is StateTable::hash_of() the key.
-    std::uint32_t text_begin;
-    std::uint16_t key_size;
-    std::uint16_t number_size;
-    bool key_is_json;
-    bool has_value;  ///< The number's text has given `value`.
-    ExactNumber value;
   };
   /// There is one for each selected record.
   [[nodiscard]] std::span<const Term> terms() const { return terms_; }
-  [[nodiscard]] std::string_view key(const Term& term) const {
-    return {text_.text().data() + term.text_begin, term.key_size};
-  }
-  [[nodiscard]] std::string_view number(const Term& term) const {
-    return {text_.text().data() + term.text_begin + term.key_size, term.number_size};
+  /// Returns what the i-th term adds to each measure, or the number that --reduce adds.
+  [[nodiscard]] std::span<const Measures::Value> values(std::size_t i) const {
+    return {values_.data() + i * values_per_term_, values_per_term_};
   }
   std::size_t bytes() const override {
-    return RecordRun::bytes() + terms_.size() * sizeof(Term) + text_.size();
+    return RecordRun::bytes() + terms_.size() * sizeof(Term) +
+           values_.size() * sizeof(Measures::Value) + text_bytes_;
   }
 
  private:
   void clear() override;
   bool keep(const JsonInput& input) override;
+  [[nodiscard]] std::string_view copy(std::string_view text);
 
   TermReader reader_;
+  const Measures measures_;
+  const bool has_measures_;
+  const std::size_t values_per_term_ = reader_.usual_values().size();
   std::vector<Term> terms_;
-  Buffer text_;  ///< It has each term's key, and then its number.
+  std::vector<Measures::Value> values_;
+  std::pmr::monotonic_buffer_resource texts_;  ///< The keys and values point into it.
+  std::size_t text_bytes_ = 0;
 };
 
 }  // namespace spool

@@ -22,7 +22,11 @@ class StatsTest : public testing::Test {
   }
   static std::string json(const Stats& stats) {
     std::string out;
-    stats.append_json(out);
+    for (int i = 0; const char* name : {"count", "sum", "min", "max", "mean"}) {
+      out.append(i == 0 ? "{\"" : ",\"").append(name).append("\":");
+      stats.append(static_cast<MeasureColumn::Function>(i++), out);
+    }
+    out += '}';
     return out;
   }
   static std::string saved(const Stats& stats) {
@@ -33,8 +37,7 @@ class StatsTest : public testing::Test {
 };
 
 TEST_F(StatsTest, NoNumbersGiveNulls) {
-  EXPECT_EQ(json(Stats::from_bytes("")),
-            R"({"count":0,"sum":null,"min":null,"max":null,"mean":null})");
+  EXPECT_EQ(json(Stats()), R"({"count":0,"sum":null,"min":null,"max":null,"mean":null})");
 }
 
 TEST_F(StatsTest, TheFirstNumberSetsBothExtremes) {
@@ -48,12 +51,12 @@ TEST_F(StatsTest, DecimalsAndLongIntegersAreExact) {
             "2 18014398509481985 9007199254740992 9007199254740993");
 }
 
-TEST_F(StatsTest, ContinuesFromItsBytesAndFromItsSavedText) {
+TEST_F(StatsTest, ContinuesFromACopyAndFromItsSavedText) {
   const Stats before = with({"9", "-1.5", "10"});
   EXPECT_EQ(saved(before), "3 17.5 -1.5 10");
   Stats loaded;
   ASSERT_TRUE(loaded.load("3 17.5 -1.5 10"));
-  for (const Stats& stats : {Stats::from_bytes(before.bytes()), loaded})
+  for (const Stats& stats : {before, loaded})
     EXPECT_EQ(json(with({"-2.5"}, stats)),
               R"({"count":4,"sum":15,"min":-2.5,"max":10,"mean":3.75})");
 }

@@ -11,6 +11,8 @@ namespace spool {
 struct JsonMember {
   std::string_view name;  ///< It has its quotes, and is empty in an array.
   std::string_view value;
+
+  bool operator==(const JsonMember&) const = default;
 };
 
 /// Takes the first value off `json`, and sets `out` to its members. Returns false if `json` does
