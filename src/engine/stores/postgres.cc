@@ -3,35 +3,22 @@
 /// transaction, because a pooler may give each transaction another session.
 
 #include <cstring>
-#include <libpq-fe.h>
 #include <poll.h>
 
 #include <fmt/format.h>
 
-#include "backend/signals.h"
-#include "base/shared_library.h"
 #include "base/text_file.h"
-#include "engine/stores/database.h"
-
-// clang-format off
-#define SPOOL_PQ(F) F(PQconninfoParse) F(PQconninfoFree) F(PQconnectdbParams) F(PQpingParams) \
-  F(PQstatus) F(PQtransactionStatus) F(PQuser) F(PQfinish) F(PQerrorMessage) \
-  F(PQsetNoticeProcessor) F(PQsetnonblocking) F(PQsocket) F(PQflush) F(PQconsumeInput) F(PQisBusy) \
-  F(PQenterPipelineMode) F(PQexitPipelineMode) F(PQpipelineSync) F(PQsendPrepare) F(PQsendQuery) \
-  F(PQsendQueryPrepared) F(PQputCopyData) F(PQputCopyEnd) F(PQgetResult) F(PQresultStatus) \
-  F(PQresultErrorField) F(PQcmdTuples) F(PQntuples) F(PQnfields) F(PQgetvalue) F(PQclear) \
-  F(PQgetCancel) F(PQcancel) F(PQfreeCancel)
-// clang-format on
+#include "engine/stores/postgres_connection.h"
 
 namespace spool {
 namespace {
 
 /// libpq's buffer is flushed whenever so much has been queued.
 constexpr std::size_t kPostgresFlushBytes = std::size_t{64} << 10;
-constexpr int kPostgresPollMs = 100;
 
 /// The name is tried as SQL reads it, and then as it is written. to_regclass() fails on a name that
-/// is no SQL. A domain has the output function and the category of its base type.
+/// is no SQL. A domain has the output function and the category of its base type. A type counts as
+/// text if the empty text is one of its values.
 constexpr const char* kPostgresDescribe = R"sql(
   with found as materialized (
     select c.oid, format('%s.%I', relnamespace::regnamespace, relname) as name, concat(
@@ -41,7 +28,7 @@ constexpr const char* kPostgresDescribe = R"sql(
       case when relkind in ('r', 'p') and not relhasrules and not relrowsecurity then 'c' end,
       (select 'g' from pg_constraint where conrelid = c.oid and conname = 'spool_adds_columns'))
       as letters
-    from pg_class c where relkind in ('r', 'p', 'v', 'f') and c.oid = coalesce(
+    from pg_class c where relkind in ('r', 'p', 'v', 'm', 'f') and c.oid = coalesce(
       case when $1::text ~ '^(("([^"]|"")+"|[^\s."]+)(\.(?!$)|$)){1,2}$' then to_regclass($1) end,
       to_regclass(quote_ident($1)),
       case when $1 ~ '^[^.]+\.[^.]+$' then
@@ -54,7 +41,8 @@ constexpr const char* kPostgresDescribe = R"sql(
       when e.typoutput::text = 'boolout' then 'boolean'
       when e.typoutput::text = 'timestamp_out' then 'timestamp'
       when e.typoutput::text = 'timestamptz_out' then 'timestamptz'
-      when e.typcategory = 'S' then 'text' end,
+      when e.typcategory in ('S', 'V') or e.typoutput::text ~
+        '(^|[.])(tsvectorout|tsqueryout|charout|xml_out|hstore_out|ltree_out)$' then 'text' end,
     concat(case when attnum = any((indkey::int2[])[0:indnkeyatts - 1]) then 'k' end,
       case when attgenerated <> '' then 'g' when (attnotnull or t.typnotnull) and not atthasdef
         and t.typdefault is null and attidentity = '' then 'n' end,
@@ -98,34 +86,46 @@ std::size_t copy_line_in(std::string_view context) {
   return line;
 }
 
-class PostgresDatabase final : public Database {
- public:
-  ~PostgresDatabase() override { close(); }
+/// Splits a line of COPY TO, and undoes its escapes in place.
+void split_copy_line(std::span<char> line, std::vector<SqlCell>& out) {
+  constexpr std::string_view kLetters = "bfnrtv";
+  constexpr std::string_view kEscaped = "\b\f\n\r\t\v";
+  out.clear();
+  std::string_view rest(line.data(), line.size());
+  const bool has_escapes = rest.contains('\\');
+  while (!rest.empty()) {
+    const std::size_t size = std::min(rest.find('\t'), rest.size() - 1);
+    std::string_view text = rest.substr(0, size);
+    rest.remove_prefix(size + 1);
+    if (text == "\\N") {
+      out.push_back({{}, SqlCell::Kind::kNull});
+      continue;
+    }
+    if (has_escapes && text.contains('\\')) {
+      char* const begin = &line[static_cast<std::size_t>(text.data() - line.data())];
+      char* to = begin;
+      for (std::size_t i = 0; i < size; ++i) {
+        const std::size_t letter = text[i] == '\\' ? kLetters.find(text[++i]) : kLetters.npos;
+        *to++ = letter == kLetters.npos ? text[i] : kEscaped[letter];
+      }
+      text = {begin, to};
+    }
+    out.push_back({text});
+  }
+}
 
+class PostgresDatabase final : public Database, private PostgresConnection {
+ public:
   Result<void> open(const std::string& url) {
-    TRY_ASSIGN(auto library, SharedLibrary::open("libpq.so.5", "PostgreSQL", "libpq5"));
-    SPOOL_PQ(SPOOL_DATABASE_FIND)
-    TRY(library.found_all());
-    url_ = url;
     rows_max = 64;
     has_types = true;
     before_values = "overriding system value ";
-    // libpq would quote a bad URL, or the part of a password that it takes for something else.
-    PQconninfoOption* const options = PQconninfoParse(url.c_str(), nullptr);
-    bool is_valid = options != nullptr;
-    for (const PQconninfoOption* o = options; is_valid && o->keyword != nullptr; ++o)
-      if (const std::string_view key = o->keyword;
-          key == "host" || key == "port" || key == "dbname")
-        is_valid = o->val == nullptr || std::strchr(o->val, '@') == nullptr;
-    PQconninfoFree(options);
-    if (is_valid) return {};
-    return fail(Errc::kUsage, "--db is no valid PostgreSQL URL",
-                {"percent-encode the password, or better put it in PGPASSWORD or ~/.pgpass"});
+    return load(url);
   }
 
   Result<void> send(const std::string& sql, std::span<const SqlValue> values,
                     const StatementRole& role) override {
-    if (connection_ == nullptr) TRY(connect());
+    if (connection_ == nullptr) TRY(begin_session());
     texts_.clear();
     for (const SqlValue& value : values) {
       if (value.text.find('\0') != std::string::npos) {
@@ -144,7 +144,9 @@ class PostgresDatabase final : public Database {
     TRY(sent(PQsendQueryPrepared(connection_, "", static_cast<int>(texts_.size()), texts_.data(),
                                  nullptr, nullptr, 0)));
     queued_.push_back(role);
-    return unflushed_ < kPostgresFlushBytes ? Result<void>() : flush();
+    if (unflushed_ < kPostgresFlushBytes) return {};
+    unflushed_ = 0;
+    return flush();
   }
 
   Result<Rows> sync() override {
@@ -152,6 +154,7 @@ class PostgresDatabase final : public Database {
     if (queued_.empty()) return out;
     const std::vector<StatementRole> roles = std::exchange(queued_, {});
     prepared_.clear();
+    unflushed_ = 0;
     TRY(sent(PQpipelineSync(connection_)));
     for (const StatementRole& role : roles) {
       TRY_ASSIGN(const Answer answer, last_answer());
@@ -160,11 +163,7 @@ class PostgresDatabase final : public Database {
         out = fail(checked.error());
         blamed = role.items;
       }
-      for (int row = 0; out && row < PQntuples(answer.get()); ++row) {
-        out->emplace_back();
-        for (int i = 0; i < PQnfields(answer.get()); ++i)
-          out->back().emplace_back(PQgetvalue(answer.get(), row, i));
-      }
+      if (out) append_rows(answer.get(), *out);
     }
     TRY_ASSIGN(const Answer end, next_answer());
     if (PQresultStatus(end.get()) != PGRES_PIPELINE_SYNC) return lost(Errc::kUnreachable);
@@ -190,6 +189,25 @@ class PostgresDatabase final : public Database {
     if (has_keys && field(answer.get(), PG_DIAG_SQLSTATE) == "23505")
       return fail(Errc::kExists, "PostgreSQL: the row exists");
     return error_of(answer.get());
+  }
+
+  Result<void> scan(const std::string& select, const OnRow& on_row) override {
+    TRY(sync());
+    TRY(sent(PQexitPipelineMode(connection_)));
+    TRY(run(fmt::format("copy ({}) to stdout", select)));
+    for (std::vector<SqlCell> cells;;) {
+      TRY_ASSIGN(const auto line, next_copied());
+      if (!line) return sent(PQenterPipelineMode(connection_));
+      if (line->empty()) {
+        TRY(wait(POLLIN));
+        continue;
+      }
+      split_copy_line(*line, cells);
+      if (auto done = on_row(cells); !done) {
+        close();
+        return done;
+      }
+    }
   }
 
   Result<std::optional<SqlTable>> describe(const std::string& table) override {
@@ -224,78 +242,14 @@ class PostgresDatabase final : public Database {
   std::string user() const override { return user_; }
 
  private:
-  using Answer = std::unique_ptr<PGresult, decltype(&::PQclear)>;
-
-  Result<void> connect() {
-    // The URL overrides what precedes it.
-    const std::array<const char*, 7> keys{"connect_timeout", "tcp_user_timeout",
-                                          "keepalives_idle", "fallback_application_name",
-                                          "dbname",          "client_encoding"};
-    const std::array<const char*, 7> values{"10", "30000", "30", "spool", url_.c_str(), "UTF8"};
-    // A server that is up and has never let this run in has refused the login or the name. It may
-    // have come up just now, so it gets a second try.
-    for (bool is_up = false;; is_up = true) {
-      connection_ = PQconnectdbParams(keys.data(), values.data(), 1);
-      if (PQstatus(connection_) == CONNECTION_OK) break;
-      if (!user_.empty()) return lost(Errc::kUnreachable);
-      const PGPing ping = PQpingParams(keys.data(), values.data(), 1);
-      if (ping == PQPING_NO_ATTEMPT) return lost(Errc::kUsage);
-      if (ping != PQPING_OK) return lost(Errc::kUnreachable);
-      if (is_up) return lost(Errc::kLoginRefused);
-      close();
-    }
-    user_ = sql_name(PQuser(connection_));
-    PQsetNoticeProcessor(connection_, [](void*, const char*) {}, nullptr);
-    return sent(PQsetnonblocking(connection_, 1) == 0 ? PQenterPipelineMode(connection_) : 0);
+  Result<void> begin_session() {
+    TRY(connect(false));
+    return sent(PQenterPipelineMode(connection_));
   }
-  void close() {
-    if (connection_ != nullptr) PQfinish(std::exchange(connection_, nullptr));
+  void close() override {
+    PostgresConnection::close();
     queued_.clear();
     prepared_.clear();
-  }
-  Result<void> sent(int ok) { return ok == 1 ? Result<void>() : lost(Errc::kUnreachable); }
-  /// Closes the connection, and returns libpq's reason.
-  Unexpected lost(Errc code) {
-    std::string_view text = PQerrorMessage(connection_);
-    Unexpected out = fail(
-        code,
-        fmt::format("PostgreSQL: {}", text.empty() ? "the connection is lost" : next_line(text)));
-    close();
-    return out;
-  }
-
-  /// Waits a moment for the socket, and reads what has arrived.
-  Result<void> wait(short events) {
-    if (signal_overdue()) return cancel();
-    pollfd socket{PQsocket(connection_), events, 0};
-    (void)::poll(&socket, 1, kPostgresPollMs);
-    return sent(PQconsumeInput(connection_));
-  }
-  /// The server would finish the statement before it notices a closed connection.
-  Unexpected cancel() {
-    std::array<char, 256> ignored{};
-    if (PGcancel* const request = PQgetCancel(connection_)) {
-      PQcancel(request, ignored.data(), static_cast<int>(ignored.size()));
-      PQfreeCancel(request);
-    }
-    close();
-    return fail(Errc::kCancelled, "cancelled while waiting for PostgreSQL");
-  }
-  Result<void> flush() {
-    unflushed_ = 0;
-    int status = 0;
-    while ((status = PQflush(connection_)) == 1)
-      TRY(wait(POLLIN | POLLOUT));
-    return sent(status == 0 ? 1 : 0);
-  }
-  /// The answer is null at the end of a statement.
-  Result<Answer> next_answer() {
-    TRY(flush());
-    while (PQisBusy(connection_) == 1)
-      TRY(wait(POLLIN));
-    Answer out(PQgetResult(connection_), PQclear);
-    if (PQstatus(connection_) != CONNECTION_OK) return lost(Errc::kUnreachable);
-    return out;
   }
   /// Returns the only answer to a pipelined statement, and passes its end.
   Result<Answer> last_answer() {
@@ -322,10 +276,6 @@ class PostgresDatabase final : public Database {
     return sent(PQputCopyEnd(connection_, nullptr));
   }
 
-  std::string_view field(const PGresult* answer, int code) const {
-    const char* const text = PQresultErrorField(answer, code);
-    return text != nullptr ? text : "";
-  }
   Result<void> check(PGresult* answer, const StatementRole& role) const {
     const ExecStatusType status = PQresultStatus(answer);
     if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) return error_of(answer);
@@ -333,26 +283,7 @@ class PostgresDatabase final : public Database {
       return fail(Errc::kExists, "PostgreSQL: the row exists");
     return {};
   }
-  Unexpected error_of(const PGresult* answer) const {
-    const std::string_view state = field(answer, PG_DIAG_SQLSTATE);
-    const auto is = [&](auto... prefixes) { return (state.starts_with(prefixes) || ...); };
-    if (state.empty()) return fail(Errc::kUnreachable, "PostgreSQL: the connection is lost");
-    const std::string text = fmt::format("PostgreSQL: {}", field(answer, PG_DIAG_MESSAGE_PRIMARY));
-    // Its code is that of a failed CHECK, but the fault is the table's.
-    if (is("23514") && field(answer, PG_DIAG_SOURCE_FUNCTION) == "ExecFindPartition")
-      return fail(Errc::kIo, text, {"create the partition, or a default one, and run it again"});
-    if (is("23505")) return fail(Errc::kInvalid, text, {kPrimaryKeyHint});
-    if (is("23503")) return fail(Errc::kInvalid, text, {kForeignKeyHint});
-    if (is("21", "22", "23", "44", "54000", "P0001")) return fail(Errc::kInvalid, text);
-    if (is("40", "55P03")) return fail(Errc::kTimeout, text);
-    if (is("08", "25006", "25P03", "53", "57P")) return fail(Errc::kUnreachable, text);
-    return fail(is("42501") ? Errc::kDenied : Errc::kIo, text);
-  }
 
-  SPOOL_PQ(SPOOL_DATABASE_DECLARE)
-  std::string url_;
-  std::string user_;  ///< It is empty until the first login.
-  PGconn* connection_ = nullptr;
   std::string prepared_;               ///< This is the SQL of the unnamed statement.
   std::vector<StatementRole> queued_;  ///< One answer is due for each.
   std::size_t unflushed_ = 0;

@@ -24,7 +24,10 @@ struct StoreItem {
   bool is_tombstone = false;
   bool is_unordered = false;  ///< It has no key, and its topic has several partitions.
   bool is_new = false;        ///< Its row must not exist yet, as that of a first total.
+  std::vector<std::string> json_nulls = {};  ///< These are the values of kJsonNullHeader.
 };
+/// It names a column whose null is JSON's and not SQL's, which the row itself cannot show.
+inline constexpr std::string_view kJsonNullHeader = "spool.json-null";
 using StoreItems = std::span<const StoreItem* const>;
 
 /// How far one group has stored one partition.

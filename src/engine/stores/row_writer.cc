@@ -78,6 +78,10 @@ Result<void> RowWriter::read_rows(const StoreItem& item, Take take) {
     if (reader_.takes_record_key() && !rest.empty())
       return fail(Errc::kInvalid, "the record has several rows, but its key stores only one");
     if (reader_.takes_record_key() && item.has_key) reader_.set_record_key(item.name, row_);
+    for (std::size_t i = 0; !item.json_nulls.empty() && i < columns.size(); ++i)
+      if (row_.values[i].kind == SqlValue::Kind::kNull &&
+          std::ranges::contains(item.json_nulls, columns[i].name))
+        row_.values[i] = {"null"};
     for (std::size_t i = 0; i < columns.size(); ++i)
       if (columns[i].is_key &&
           (row_.has(i) ? row_.values[i].kind == SqlValue::Kind::kNull : columns[i].is_required))

@@ -1,0 +1,93 @@
+#pragma once
+/// Stores the changes that PostgreSQL's pgoutput sends, and commits them with their position.
+///
+/// Several changes can have one LSN, so a position is a transaction and a count of its changes. The
+/// server sends a transaction again in the same order, until a later position is confirmed. It may
+/// also have forgotten a confirmation, and the changes that come again are then checked against
+/// the last stored transaction: that tells a restarted server from a restored one.
+
+#include <map>
+
+#include "engine/capture/change_stream.h"
+#include "engine/capture/table_source.h"
+#include "format/json_members.h"
+
+namespace spool {
+
+/// A table whose changes continue the records of its topic.
+struct FollowedTable {
+  const SourceTable& source;
+  TableTopic& topic;
+  SavedTable& saved;            ///< The reader clears its `layout` to ask for a comparison.
+  bool topic_has_rows = false;  ///< The topic's values are whole rows, and up to date.
+  bool has_lost_change = false;
+};
+
+class ChangeReader {
+ public:
+  /// Borrows its arguments. The slot of `stream` was last confirmed at `confirmed`.
+  ChangeReader(const CaptureContext& context, CaptureCommits& commits, TableSource& source,
+               ChangeStream& stream, Lsn confirmed, std::vector<FollowedTable> tables);
+  ~ChangeReader();
+
+  enum class Ending : std::uint8_t {
+    kReached,   ///< All before `until` is committed.
+    kOutdated,  ///< A table has to be described again.
+    kDiverged,  ///< The server has another log than that which was stored.
+    kStopped,   ///< CaptureCommits::ends_following() has said so.
+  };
+  /// Without `until`, it follows the log, and asks `is_outdated` every few seconds.
+  [[nodiscard]] Result<Ending> run(std::optional<Lsn> until,
+                                   const std::function<Result<bool>()>& is_outdated);
+
+ private:
+  struct Relation {
+    FollowedTable* table;
+    RowFormat format;  ///< These are the columns at this point of the log.
+    bool differs;      ///< They are not those that the table has now.
+  };
+
+  [[nodiscard]] Result<void> on_frame(WireFields frame);
+  [[nodiscard]] Result<void> on_relation(WireFields& message);
+  [[nodiscard]] Result<void> on_change(char kind, WireFields& message);
+  [[nodiscard]] Result<void> on_row(char kind, WireFields& message);
+  [[nodiscard]] Result<void> on_truncate(WireFields& message);
+  /// Returns false if a value is missing.
+  [[nodiscard]] Result<bool> fill_unchanged(const Relation& relation, std::string_view key);
+  /// Leaves a change to a comparison, which finds only the row's latest state.
+  [[nodiscard]] Result<void> give_up(FollowedTable& table, std::string_view why, Hints hints = {});
+  /// All transactions that have committed before `lsn` have come.
+  void reach(Lsn lsn);
+  [[nodiscard]] Result<void> commit();
+  [[nodiscard]] Result<void> confirm(bool asks);
+  [[nodiscard]] Result<void> keep_alive();
+
+  const CaptureContext& context_;
+  CaptureCommits& commits_;
+  LogPosition& position_ = commits_.state.position;
+  TableSource& source_;
+  ChangeStream& stream_;
+  std::vector<FollowedTable> tables_;
+  std::map<std::uint32_t, Relation> relations_;
+  Lsn reached_;
+  bool has_seen_last_;  ///< The server's log is known to have the last stored transaction.
+  bool has_diverged_ = false;
+  bool is_asked_ = false;  ///< The server waits for an answer.
+  std::int64_t confirmed_ms_ = steady_ms();
+
+  struct Transaction {
+    Lsn lsn = 0;
+    std::int64_t time = 0;
+    std::int64_t changes = 0;
+    std::int64_t stored = 0;  ///< An earlier run has stored so many of them.
+  };
+  std::optional<Transaction> transaction_;
+  TimestampMs time_;
+  // These are scratch space.
+  std::vector<SqlCell> old_, new_;
+  std::string old_key_;
+  SourceRow row_;
+  std::vector<JsonMember> members_;
+};
+
+}  // namespace spool
