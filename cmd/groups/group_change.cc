@@ -12,6 +12,7 @@
 #include "base/csv.h"
 #include "cli/console.h"
 #include "cli/context.h"
+#include "endpoint/stage_rules.h"
 
 namespace spool {
 namespace {
@@ -49,6 +50,10 @@ Result<void> change_undoably(Admin& admin, AffectedStages& stages, const std::st
     for (const OffsetChange& c : *changes)
       after[c.at] = c.offset;
   }
+  const bool is_copy = std::ranges::any_of(after, [](auto& a) { return a.second.has_value(); });
+  if (is_copy)
+    TRY(check_stage_move(admin, group, record, after,
+                         "to store them again, use reset-offsets --to-group with --force"));
   std::set<std::string> topics;
   for (const auto& [at, offset] : after)
     topics.insert(at.topic);
@@ -69,7 +74,8 @@ Result<void> change_undoably(Admin& admin, AffectedStages& stages, const std::st
   if (done && !fetched)
     console().warning(fmt::format("the change of group '{}' cannot be undone: {}", group,
                                   fetched.error().summary()));
-  return done ? stages.report_change(group, record, after) : done;
+  if (done && !is_copy) report_deleted_stage(admin, stages, group, record, after);
+  return done;
 }
 
 }  // namespace

@@ -1,9 +1,12 @@
 #include "client/cluster/native_transactions.h"
 
+#include <list>
+
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "group/partition_metadata.h"
 #include "protocol/messages/producers.h"
 #include "protocol/messages/txn.h"
 #include "protocol/messages/txn_admin.h"
@@ -136,11 +139,13 @@ Result<void> NativeTransactions::commit_offsets(const TxnProducer& producer,
                                         member.member_id,
                                         member.instance_id,
                                         {}};
+  std::list<std::string> texts;  // The request only has views of them.
   for (const auto& [at, offset] : commit.offsets) {
+    texts.push_back(partition_metadata(commit.metadata, at));
     if (request.topics.empty() || request.topics.back().name != at.topic)
       request.topics.push_back({at.topic, {}});
     request.topics.back().partitions.push_back(
-        {at.partition.value(), offset.value(), -1, commit.metadata});
+        {at.partition.value(), offset.value(), -1, texts.back()});
   }
   const std::int64_t began = steady_ms();
   const auto check = [&](ErrorCode code, std::string_view topic) {

@@ -2,6 +2,8 @@
 
 #include <cstring>
 
+#include "group/partition_metadata.h"
+
 namespace spool::remote {
 
 Partitions make_list(const Rdkafka& rd, std::size_t size) {
@@ -11,12 +13,14 @@ Partitions make_list(const Rdkafka& rd, std::size_t size) {
 Partitions make_list(const Rdkafka& rd, const std::map<TopicPartition, Offset>& offsets,
                      const std::string& metadata) {
   Partitions out = make_list(rd, offsets.size());
-  for (const auto& [at, offset] : offsets)
-    rd.topic_partition_list_add(out.get(), at.topic.c_str(), at.partition.value())->offset =
-        offset.value();
-  for (int i = 0; i < out->cnt && !metadata.empty(); ++i) {
-    out->elems[i].metadata = ::strdup(metadata.c_str());  // freed with the list
-    out->elems[i].metadata_size = out->elems[i].metadata != nullptr ? metadata.size() : 0;
+  for (const auto& [at, offset] : offsets) {
+    auto* const entry =
+        rd.topic_partition_list_add(out.get(), at.topic.c_str(), at.partition.value());
+    entry->offset = offset.value();
+    if (metadata.empty()) continue;
+    const std::string own = partition_metadata(metadata, at);
+    entry->metadata = ::strdup(own.c_str());  // freed with the list
+    entry->metadata_size = entry->metadata != nullptr ? own.size() : 0;
   }
   return out;
 }

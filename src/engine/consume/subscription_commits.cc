@@ -2,10 +2,13 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "backend/commit_note.h"
 #include "base/clock.h"
 #include "engine/consume/field_notice.h"
 #include "engine/consume/subscription.h"
+#include "group/partition_metadata.h"
 #include "io/posix_fs.h"
 
 namespace spool {
@@ -25,6 +28,29 @@ void Subscription::consume_skipped(ConsumedPartition& p) {
   }
 }
 
+StageMark Subscription::stage_mark() {
+  const std::lock_guard guard(mutex_);
+  return stage_mark_;
+}
+
+void Subscription::set_stage_mark(StageMark mark) {
+  const std::lock_guard guard(mutex_);
+  stage_mark_ = std::move(mark);
+}
+
+Result<void> Subscription::mark_opened(const TopicInfo& topic) {
+  const std::lock_guard guard(mutex_);
+  const std::string id = StageMark::short_id(topic.id);
+  if (has_other_id(stage_mark_.outputs, topic.name, id)) return fail(topic_deleted(topic.name));
+  if (stage_mark_.outputs.contains(topic.name) && !id.empty()) stage_mark_.outputs[topic.name] = id;
+  return {};
+}
+
+void Subscription::mark_routed(const std::string& topic) {
+  const std::lock_guard guard(mutex_);
+  if (const auto* pattern = group_.pattern_for(topic)) stage_mark_.add_matching(topic, *pattern);
+}
+
 Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Producer* transaction,
                                   const std::string& metadata) {
   PartitionOffsets offsets;
@@ -34,7 +60,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   note.stage = stage_hash;
   if (notice != nullptr) note.expressions = notice->hash_to_save();
   note.job = {.period = options_.period, .avro_ids = options_.schema_ids->text()};
-  note.has_program = (group_.has_command() && !group_.to) || group_.has_store();
+  note.has_program = group_.has_command() || group_.has_store();
   if (group_.aggregate) {
     // The first transaction saves the state. Before that, only the chosen starts are committed.
     const std::lock_guard guard(mutex_);
@@ -44,12 +70,15 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
         });
     note.aggregate = only_starts ? CommitNote::Aggregate::kStarting : CommitNote::Aggregate::kSaved;
   }
-  target.metadata = note.text(metadata);
+  target.metadata = stage_mark().added_to(note.text(metadata));
   if (observer != nullptr && !observer->word().empty()) target.metadata += " " + observer->word();
   {
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)
       offsets[by_id_[static_cast<std::size_t>(c.lane)]] = c.next;
+    for (const auto& [at, offset] : offsets)
+      if (const auto first = first_offsets_[at])
+        target.metadata += fmt::format("{}{}{}", partition_label(at), kFirstWord, first->value());
     if (group_.offsets_file)
       target.store = [this, ids = topic_ids_, note](const PartitionOffsets& changes) {
         OffsetWitnesses witnesses;

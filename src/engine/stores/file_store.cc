@@ -37,12 +37,13 @@ class FileStore final : public RecordStore {
     return saved().positions;
   }
 
-  Result<void> notice_if_empty() override {
+  Result<void> notice_if_empty(bool forgets) override {
     TRY(folder_.lock());
     if (pattern_.has_files()) {
       folder_.unlock();
       return {};
     }
+    if (forgets) saved().positions.clear();
     for (StorePosition& position : saved().positions)
       position.appended = false;
     return folder_.commit();

@@ -30,8 +30,8 @@ class PositionsTable {
   [[nodiscard]] Result<void> move(PositionMoves moves);
   /// Adds `history` to the positions that have moved.
   [[nodiscard]] Result<void> remember(PositionMoves moves, RowHistory history);
-  /// Clears the history of all jobs, for a target that has no rows.
-  [[nodiscard]] Result<void> forget();
+  /// For a target without rows: clears the history of all jobs, or deletes their whole `positions`.
+  [[nodiscard]] Result<void> forget(bool positions);
 
  private:
   Database& db_;

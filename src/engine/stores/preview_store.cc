@@ -15,7 +15,7 @@ class PreviewStore final : public RecordStore {
   }
 
   Result<std::vector<StorePosition>> positions() override { return std::vector<StorePosition>(); }
-  Result<void> notice_if_empty() override { return {}; }
+  Result<void> notice_if_empty(bool /*forgets*/) override { return {}; }
 
   Result<StoreItem> prepare(const RecordContext& record, const JsonResults* results) override {
     TRY_ASSIGN(StoreItem item, target_->prepare(record, results));

@@ -66,10 +66,11 @@ class RecordStore {
 
   /// Returns the positions of all groups that fill this target. It also sets `name`.
   [[nodiscard]] virtual Result<std::vector<StorePosition>> positions() = 0;
-  /// If the target is empty, clears what the positions say about its contents.
-  [[nodiscard]] virtual Result<void> notice_if_empty() = 0;
-  /// Warns if the target has been recreated since the job's positions were saved.
-  [[nodiscard]] virtual Result<void> warn_if_recreated() { return {}; }
+  /// If the target is empty, clears what the positions say about its contents. With `forgets`, it
+  /// deletes the positions of all groups instead.
+  [[nodiscard]] virtual Result<void> notice_if_empty(bool forgets) = 0;
+  /// Fails if the target has been recreated since the job's positions were saved, and is empty.
+  [[nodiscard]] virtual Result<void> check_not_recreated() { return {}; }
 
   /// `results` are those of --jq, or null. Errc::kInvalid means a bad record.
   [[nodiscard]] virtual Result<StoreItem> prepare(const RecordContext& record,
@@ -89,6 +90,8 @@ class RecordStore {
   std::string name;  ///< This is the table with its schema, or the absolute pattern of the paths.
   std::size_t batch_bytes = 0;  ///< A batch is written once it takes this much memory.
   std::int64_t pause_ms = 0;    ///< With -f, this is the default time between two batches.
+  /// It is set while stage() saves the positions of a reset, which accepts an edit of the job.
+  bool is_reset = false;
 };
 
 /// These only check the options, and write nothing. The store borrows `context`.

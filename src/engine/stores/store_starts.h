@@ -58,6 +58,8 @@ class StoreStarts final : CommitObserver {
   void finish() override {}
 
   [[nodiscard]] Result<std::optional<PartitionOffsets>> offsets_at_assignment();
+  [[nodiscard]] Result<void> check_emptied();
+  [[nodiscard]] std::string set_aside_hint() const;
   [[nodiscard]] Result<Plan> plan(ConsumedPartition& p, const TopicInfo& topic);
   [[nodiscard]] Result<void> check_repeats(const std::vector<Plan>& plans,
                                            const std::vector<TopicInfo>& topics);

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/stage_mark.h"
 #include "base/job_fault.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
@@ -88,18 +89,27 @@ Result<void> TableTotals::check_primary_key() const {
 Error TableTotals::misfit(std::string_view why, std::string way_on) const {
   // Errc::kConflict would make the runner read the positions and try again.
   Error out{Errc::kExists, 0, fmt::format("the state of table {} {}", table_.name, why)};
-  out.hints = {
-      std::move(way_on),
-      "to rebuild from the records that the input still has, drop the table, and run: " +
-          spool_command(fmt::format("reset-offsets -g {} --all-topics --to-earliest --execute",
-                                    shell_word(*context_.options.group.name)))};
+  out.hints = {std::move(way_on), rebuild_hint(*context_.options.group.name)};
+  return out;
+}
+
+/// A rebuild needs commits that name the table, which a group that has never filled it lacks.
+Error TableTotals::foreign(std::string_view why) const {
+  Error out = misfit(why);
+  out.hints.back() =
+      "to rebuild from the records that the input still has, rename the table, and run: " +
+      spool_command(fmt::format("reset-offsets -g {} --all-topics --to-earliest --execute",
+                                shell_word(*context_.options.group.name)));
   return out;
 }
 
 /// Returns whether all rows must be written again.
-Result<bool> TableTotals::continue_job(const SavedJob& saved, const SavedJob& job) const {
+Result<bool> TableTotals::continue_job(const SavedJob& saved, const SavedJob& job,
+                                       bool is_reset) const {
   const JobChanges changes = compare_jobs(saved, job);
-  if (changes.refusal) return fail(misfit(*changes.refusal));
+  if (changes.refusal)
+    return fail(saved.setting("group") == job.setting("group") ? misfit(*changes.refusal)
+                                                               : foreign(*changes.refusal));
   for (const SqlColumn& column : table_.columns) {
     const std::string name = fmt::format("{:?}:", column.name);
     if (!table_.grows && saved.setting("columns").contains(name) &&
@@ -109,8 +119,11 @@ Result<bool> TableTotals::continue_job(const SavedJob& saved, const SavedJob& jo
                              in_quotes(column.name)),
                  "drop the column, or keep its option"));
   }
-  for (const std::string& change : changes.warnings)
-    context_.reporter().report(Level::kWarning, misfit(change + ", and is kept"));
+  if (changes.edit && !is_reset)
+    return fail(
+        misfit(*changes.edit)
+            .with_hint(accept_hint("to go on from the saved state", *context_.options.group.name)));
+  if (changes.warning) context_.reporter().report(Level::kWarning, misfit(*changes.warning));
   return changes.reshapes_totals;
 }
 
@@ -162,8 +175,7 @@ Result<StoreItem> TableTotals::row_of(const Aggregator::Total& total) const {
       {"--by NAME=PATH and --window NAME=DUR name the key columns"}));
 }
 
-Result<std::vector<StoreItem>> TableTotals::update(StoreItems items, bool has_counted,
-                                                   bool is_empty) {
+Result<std::vector<StoreItem>> TableTotals::update(StoreItems items, Facts facts) {
   TRY(check_primary_key());
   TRY(check_later_input(context_, checked_topics_));
   // Locking the job's row makes the batches of two workers follow each other.
@@ -174,18 +186,21 @@ Result<std::vector<StoreItem>> TableTotals::update(StoreItems items, bool has_co
   const std::string& saved_text = locked.at(0).at(0);
   const auto saved = SavedJob::parse(saved_text);
   if (!saved && !saved_text.empty()) return fail(misfit("belongs to a newer spool"));
-  if (!saved && has_counted) return fail(misfit("is gone"));
-  if (!saved && !is_empty)
-    return fail(misfit("is new, but the table has rows, which its totals would replace"));
+  if (!saved && facts.has_counted)
+    return fail(misfit("is gone", "restore the database, if a backup has spool_state"));
+  if (!saved && !facts.is_empty)
+    return fail(foreign("is new, but the table has rows, which its totals would replace"));
   if (saved && options_.window_ms > 0 && !saved->setting("zone").empty()) {
     JobZone zone{std::string(saved->setting("zone"))};
     keep_job_zone(zone, table_.name, context_.reporter());
   }
   const SavedJob job = SavedJob::of_command(context_.options, context_.filter);
-  TRY_ASSIGN(const bool reshapes, saved ? continue_job(*saved, job) : Result<bool>(false));
+  TRY_ASSIGN(const bool reshapes,
+             saved ? continue_job(*saved, job, facts.is_reset) : Result<bool>(false));
 
   Aggregator states(options_, Aggregator::Use::kStore, context_.reporter());
-  TRY(load(items, reshapes, states));
+  // A reset may have accepted a new table.
+  TRY(load(items, reshapes || (facts.is_reset && facts.is_empty), states));
   for (const StoreItem* const item : items) {
     unpack_terms(item->text, unpacked_);
     TRY(states.keep_terms(item->timestamp.value(), unpacked_));
@@ -212,12 +227,12 @@ Result<std::vector<StoreItem>> TableTotals::update(StoreItems items, bool has_co
   return rows;
 }
 
-Result<bool> TableTotals::forget() {
+Result<bool> TableTotals::forget(bool is_rebuilt) {
   TRY_ASSIGN(const auto flags, db_.query("select max(substr(state, 1, 1)) from spool_state "
                                          "where target = $1 and name <> 'job'",
                                          {{table_.name}}));
-  if (unsigned most = 0;
-      table_.exists && number(flags.at(0).at(0), most) && most < WindowedStates::kGiven)
+  if (unsigned most = 0; !is_rebuilt && table_.exists && number(flags.at(0).at(0), most) &&
+                         most < WindowedStates::kGiven)
     return false;
   TRY(db_.query("delete from spool_state where target = $1", {{table_.name}}));
   return true;

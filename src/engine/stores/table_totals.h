@@ -25,20 +25,26 @@ class TableTotals {
   [[nodiscard]] Result<StoreItem> prepare(const RecordContext& record);
   /// Returns the columns that are known before any row.
   [[nodiscard]] std::vector<NewColumn> columns() const;
+  struct Facts {
+    bool has_counted;  ///< The job's positions have passed records that the totals include.
+    bool is_empty;     ///< The table has no rows.
+    bool is_reset;     ///< As in RecordStore.
+  };
   /// Adds the items to their states, and returns the rows to write. Call it before the first record
-  /// too. `has_counted` says that the job's positions have passed records that the totals include.
-  [[nodiscard]] Result<std::vector<StoreItem>> update(StoreItems items, bool has_counted,
-                                                      bool is_empty);
-  /// Drops the states of a table without rows. Returns false, and keeps them, if nobody has emptied
-  /// it, but no total passes --jq.
-  [[nodiscard]] Result<bool> forget();
+  /// too.
+  [[nodiscard]] Result<std::vector<StoreItem>> update(StoreItems items, Facts facts);
+  /// Drops the states of a table without rows. Unless the job `is_rebuilt`, it keeps them and
+  /// returns false if nobody has emptied the table, but no total passes --jq.
+  [[nodiscard]] Result<bool> forget(bool is_rebuilt);
 
  private:
   [[nodiscard]] Result<void> check_primary_key() const;
-  [[nodiscard]] Result<bool> continue_job(const SavedJob& saved, const SavedJob& job) const;
+  [[nodiscard]] Result<bool> continue_job(const SavedJob& saved, const SavedJob& job,
+                                          bool is_reset) const;
   [[nodiscard]] Result<void> load(StoreItems items, bool loads_all, Aggregator& states);
   [[nodiscard]] Result<StoreItem> row_of(const Aggregator::Total& total) const;
   [[nodiscard]] Error misfit(std::string_view why, std::string way_on = {}) const;
+  [[nodiscard]] Error foreign(std::string_view why) const;
 
   SinkContext& context_;
   Database& db_;

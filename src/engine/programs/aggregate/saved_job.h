@@ -5,7 +5,6 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "engine/consume/consume_options.h"
 #include "engine/consume/record_filter.h"
@@ -36,7 +35,8 @@ struct SavedJob {
 /// the words "the state".
 struct JobChanges {
   std::optional<std::string> refusal = {};
-  std::vector<std::string> warnings = {};
+  std::optional<std::string> edit = {};  ///< This is refused until a reset accepts it.
+  std::optional<std::string> warning = {};
   bool reshapes_totals = false;  ///< All kept totals must be stored again.
 };
 [[nodiscard]] JobChanges compare_jobs(const SavedJob& saved, const SavedJob& command);
