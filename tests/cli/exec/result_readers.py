@@ -93,12 +93,14 @@ def commits_never_pass_the_reader():
 
 
 def follower_commits_what_is_taken():
-    run("seq 3 | spool produce in")
+    """The later records come after the commit, because a result that is printed during a read can hide that read."""
     for channel in CHANNELS:
+        run("spool topics delete in -y; echo 1 | spool produce in")
         with printing("-f --exec cat", channel) as (job, group, output):
             equal(output.read(2), b"1\n")
-            await_output(output)
             eventually("the first record is committed", lambda group=group: committed(group) == 1)
+            run("seq 2 3 | spool produce in")
+            await_output(output)
             job.send_signal(signal.SIGTERM)
             equal((job.wait(PATIENCE), committed(group)), (-signal.SIGTERM, 1))
 
