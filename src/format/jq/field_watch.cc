@@ -16,6 +16,8 @@ namespace {
 
 /// A follower that does not catch up gives its notice after so many records.
 constexpr std::int64_t kNoticeRecords = 1000;
+/// In any run, a total warns if at least so many records all lack its field.
+constexpr std::int64_t kFrozenRecords = 100;
 /// A similar name is looked for in so many objects that lack a field.
 constexpr int kSearchedObjectsMax = 100;
 
@@ -48,6 +50,13 @@ std::string nearest_field(std::string_view name, std::span<const std::string_vie
   return nearest.name() != name ? printable(nearest.name()) : "";
 }
 
+std::string nearest_member(const Value& object, std::string_view name) {
+  std::vector<std::string_view> names;
+  for (const Member& member : object.members())
+    names.push_back(member.name.text());
+  return nearest_field(name, names);
+}
+
 std::string with_nearest(const std::string& path, const std::string& nearest) {
   return nearest.empty() ? path : fmt::format("{} (did you mean .{}?)", path, nearest);
 }
@@ -66,6 +75,19 @@ bool is_set(std::string_view variable) {
 
 std::string with_suggestion(const std::string& path, std::span<const std::string_view> names) {
   return with_nearest(path, nearest_field(path.substr(1, path.find_first_of(".[", 1) - 1), names));
+}
+
+std::string nearest_on_path(const Value& root, const Node& path) {
+  const Value* value = &root;
+  for (const Node* const key : path.operands) {
+    if (!value->is(Kind::kObject) || !key->literal.is(Kind::kString)) break;
+    const auto members = value->members();
+    const auto found = std::ranges::find(members, key->literal.text(),
+                                         [](const Member& m) { return m.name.text(); });
+    if (found == members.end()) return nearest_member(*value, key->literal.text());
+    value = &found->value;
+  }
+  return {};
 }
 
 FieldWatch::FieldWatch(Program& program, WatchedJob& job) : program_(program), job_(job) {
@@ -96,10 +118,7 @@ void FieldWatch::note_miss(WatchedPath& path, const Value& parent, std::string_v
   const std::lock_guard guard(mutex_);
   if (!path.nearest.empty() || path.searched_objects >= kSearchedObjectsMax) return;
   ++path.searched_objects;
-  std::vector<std::string_view> names;
-  for (const Member& member : parent.members())
-    names.push_back(member.name.text());
-  path.nearest = nearest_field(key, names);
+  path.nearest = nearest_member(parent, key);
 }
 
 void FieldWatch::note_result(const Value& result) {
@@ -121,13 +140,15 @@ void FieldWatch::find_unvisited(Run& run) const {
 void FieldWatch::note_record(Run& run) {
   using Audience = WatchedJob::Audience;
   if (!job_.has_read.load(std::memory_order_relaxed)) job_.has_read = true;
-  if (is_open() &&
+  if (is_open() && !is_total_ &&
       (job_.audience == Audience::kNobody || (job_.audience == Audience::kScript && gave_data_)))
     closed_ = true;
   if (!is_open()) return;
   find_unvisited(run);
   // So a correct expression costs nothing more after its first records.
-  if (std::ranges::all_of(named_, [](const Node* node) { return node->watched->found.load(); })) {
+  if (std::ranges::all_of(named_, [&](const Node* node) {
+        return node->watched->found || (node->watched->is_optional && only_guards_total());
+      })) {
     closed_ = true;
     return;
   }
@@ -142,6 +163,17 @@ void FieldWatch::note_record(Run& run) {
   report();
 }
 
+/// Needs the mutex.
+bool FieldWatch::is_reported(const WatchedPath& path) const {
+  if (!path.missed || path.found) return false;
+  if (!path.is_optional) return true;
+  // In a key or a measure, `.old // .new` follows a renamed field.
+  const bool has_other_name =
+      program_.role >= JsonQuery::Role::kParts && path.nearest.empty() &&
+      std::ranges::any_of(named_, [](const Node* node) { return node->watched->found.load(); });
+  return has_target(job_) && !only_guards_total() && !has_other_name;
+}
+
 /// Without a text if there is nothing to say. Needs the mutex.
 Diagnostic FieldWatch::notice() const {
   std::vector<std::string> fields;
@@ -149,26 +181,27 @@ Diagnostic FieldWatch::notice() const {
   const WatchedPath* needed = nullptr;
   for (const Node* const node : named_) {
     const WatchedPath& path = *node->watched;
-    if (!path.missed || path.found || (path.is_optional && !has_target(job_))) continue;
+    if (!is_reported(path)) continue;
     if (needed == nullptr && !path.is_optional) needed = &path;
     std::vector<std::string>& list = node->op == Op::kBuiltin ? patterns : fields;
     const std::string text = with_nearest(path.text, path.nearest);
     if (std::ranges::count(list, text) == 0) list.push_back(text);
   }
   const bool is_fruitless = needed != nullptr && !gave_data_;
-  if (job_.audience == WatchedJob::Audience::kScript && !is_fruitless) return {};
+  const bool is_frozen = needed != nullptr && is_total_ && records_ >= kFrozenRecords;
+  if (job_.audience == WatchedJob::Audience::kScript && !is_fruitless && !is_frozen) return {};
   std::vector<std::string> facts;
   if (!fields.empty()) facts.push_back(fmt::format("no record has {}", fmt::join(fields, ", ")));
   for (const std::string& pattern : patterns)
     facts.push_back("no text matches " + pattern);
   if (facts.empty()) return {};
-  Diagnostic out{is_fruitless ? Level::kWarning : Level::kEvent,
+  Diagnostic out{is_fruitless || is_frozen ? Level::kWarning : Level::kEvent,
                  fmt::format("{}{}: {}", program_.option, is_fruitless ? " gave no data" : "",
                              fmt::join(facts, "; "))};
   if (!patterns.empty())
     out.hints.emplace_back(
         R"(to treat such a record as an error, write capture("...") // error("no match"))");
-  if (is_fruitless && needed->text.starts_with('.'))
+  if ((is_fruitless || is_frozen) && needed->text.starts_with('.'))
     out.hints.push_back(fmt::format("if the field is optional, write {}?", needed->text));
   if (needed != nullptr && has_target(job_)) out.hints.push_back(job_.redo_hint(starts_));
   return out;
@@ -176,7 +209,7 @@ Diagnostic FieldWatch::notice() const {
 
 void FieldWatch::report() {
   const std::lock_guard guard(mutex_);
-  if (records_ == 0 || closed_.exchange(true)) return;
+  if (records_ < (only_guards_total() ? kFrozenRecords : 1) || closed_.exchange(true)) return;
   if (const Diagnostic told = notice(); !told.text.empty()) query_settings().reporter.report(told);
 }
 

@@ -29,11 +29,18 @@ class FieldWatch {
 
  private:
   [[nodiscard]] bool is_open() const { return !closed_.load(std::memory_order_relaxed); }
+  /// Returns whether only a total that misses its field is reported, in a later run of a job.
+  [[nodiscard]] bool only_guards_total() const {
+    return is_total_ && job_.audience == WatchedJob::Audience::kNobody;
+  }
+  [[nodiscard]] bool is_reported(const WatchedPath& path) const;
   void find_unvisited(Run& run) const;
   [[nodiscard]] Diagnostic notice() const;
 
   const Program& program_;
   WatchedJob& job_;
+  /// A field that the source has renamed would freeze this program's total.
+  const bool is_total_ = program_.is_reduce || program_.role == JsonQuery::Role::kMeasure;
   std::vector<const Node*> named_;    ///< its paths and patterns, but not what it only assigns to
   std::atomic<bool> closed_ = false;  ///< no notice will come
   std::atomic<bool> gave_data_ = false;
@@ -52,5 +59,7 @@ inline void note_presence(Run& run, WatchedPath& path, bool is_present) {
 /// The path, and any of `names` that is similar to its first field.
 [[nodiscard]] std::string with_suggestion(const std::string& path,
                                           std::span<const std::string_view> names);
+/// Returns the name that is similar to the first one of `path` that `root` lacks, if any is.
+[[nodiscard]] std::string nearest_on_path(const Value& root, const Node& path);
 
 }  // namespace spool::jq

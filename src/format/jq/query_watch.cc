@@ -41,4 +41,13 @@ std::string absent_path(const JsonQuery& query, std::string_view sample) {
   return {};
 }
 
+std::string similar_field(const JsonQuery& query, std::string_view json) {
+  jq::Document document;
+  const jq::Value* const root = document.parse(json, nullptr);
+  for (const jq::Node& node : query.program().nodes)
+    if (root != nullptr && node.op == jq::Op::kFields)
+      if (std::string name = jq::nearest_on_path(*root, node); !name.empty()) return name;
+  return {};
+}
+
 }  // namespace spool

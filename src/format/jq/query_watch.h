@@ -40,5 +40,8 @@ void report_query_mistakes(const JsonQuery& query, const Reporter& reporter);
 /// Returns a path of the query that has led to null in every value so far, or an empty string. If
 /// the JSON text `sample` has a field with a similar name, a suggestion follows the path.
 [[nodiscard]] std::string absent_path(const JsonQuery& query, std::string_view sample);
+/// Returns the name of a field in `json` that is similar to one which a plain path of the query
+/// misses there, or an empty string.
+[[nodiscard]] std::string similar_field(const JsonQuery& query, std::string_view json);
 
 }  // namespace spool
