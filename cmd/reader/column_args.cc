@@ -66,7 +66,10 @@ Result<void> read_window(const Args& args, AggregateOptions& job) {
   const std::string given = args.value("window").value_or("");
   std::string_view text = given;
   if (!args.has("window")) return {};
-  if (const std::string name = take_column_name(text); !name.empty()) job.window_name = name;
+  const std::string name = take_column_name(text);
+  job.gives_rows = job.gives_rows || !name.empty();
+  // `window` is a reserved word in SQL.
+  if (job.gives_rows) job.window_name = name.empty() ? "period" : name;
   if (text == "1y") text = "12mo";
   if (!text.ends_with("mo")) {
     TRY_ASSIGN(job.window_ms, read_length(args, "window", text));
@@ -111,7 +114,7 @@ Result<void> read_measure_option(std::string_view given, std::vector<WantedColum
   if (word[0] == 'p' && (!number(word.substr(1), percent) || percent > 100))
     return fail(Errc::kUsage, option + ": a percentile is from 0 to 100, as in --p99.9");
   std::ranges::replace(word, '.', '_');
-  const auto role = kind == kValues ? JsonQuery::Role::kParts : JsonQuery::Role::kPath;
+  const auto role = kind == kValues ? JsonQuery::Role::kParts : JsonQuery::Role::kMeasure;
   TRY_ASSIGN(const auto paths, compile_paths(given, option, role));
   for (const JsonQuery& path : paths) {
     const Measure measure{kind, name.empty() ? name_of_path(path) : name, option, path};
@@ -119,8 +122,12 @@ Result<void> read_measure_option(std::string_view given, std::vector<WantedColum
       if (!name.empty() && word != "stats") return name;
       return fmt::format("{}{}{}", measure.name, measure.name.empty() ? "" : "_", suffix);
     };
-    if (kind != kStats)
-      out.push_back({{.name = named(word), .share = std::llround(percent * 10'000)}, measure});
+    if (kind == kValues) out.push_back({{.name = named(word)}, measure});
+    if (kind == kRanks)
+      out.push_back({{.name = named(word),
+                      .function = word == "median" ? kMedian : kPercentile,
+                      .share = std::llround(percent * 10'000)},
+                     measure});
     for (const auto& [suffix, function] : kFunctions)
       if (word == suffix || (word == "stats" && suffix != "avg"))
         out.push_back({{.name = named(suffix), .function = function}, measure});
@@ -150,23 +157,37 @@ Result<void> read_measure_options(const Args& args, AggregateOptions& job) {
   for (auto& [column, measure] : wanted) {
     column.measure = static_cast<std::size_t>(
         std::distance(measures.begin(), measures.find(WantedColumn::identity(measure))));
-    if (!job.gives_rows) column.name.erase(0, column.name.rfind('_') + 1);
     job.columns.push_back(column);
   }
   return {};
 }
 
+/// Sets what depends on the shape of the totals, and on all columns of a measure.
+void finish_measures(AggregateOptions& job) {
+  using enum MeasureColumn::Function;
+  for (Measure& measure : job.measures) {
+    measure.is_optional = !job.gives_rows || has_optional_mark(measure.query);
+    measure.takes_times = true;
+  }
+  for (MeasureColumn& column : job.columns) {
+    if (column.function != kMin && column.function != kMax)
+      job.measures[column.measure].takes_times = false;
+    if (!job.gives_rows) column.name.erase(0, column.name.rfind('_') + 1);
+  }
+}
+
 }  // namespace
 
 Result<void> read_columns(const Args& args, AggregateOptions& job) {
-  const bool may_give_rows = job.gives_totals() && !args.has("reduce");
-  const bool counts_as_csv = args.value("csv") == "*" && !args.has("sum");
-  job.gives_rows = may_give_rows && (args.has("to-table") || counts_as_csv);
+  const bool counts_as_csv = args.value("csv") == "*" && !args.has("sum") && !args.has("reduce");
+  job.gives_rows = job.gives_totals() && (args.has("to-table") || counts_as_csv);
   TRY(read_key_parts(args, job));
-  TRY(read_window(args, job));
   TRY(read_measure_options(args, job));
+  TRY(read_window(args, job));
+  finish_measures(job);
   if (!job.gives_rows) return {};
-  if (!may_give_rows)
+  job.has_dates = job.window_ms > 0 && job.window_ms % units::kDayMs == 0;
+  if (!job.gives_totals())
     return fail(Errc::kUsage, "NAME= names a column, but these results have none");
   std::set<std::string> seen;
   for (std::string name : job.column_names()) {

@@ -22,7 +22,7 @@ ROUNDS = int(os.environ.get("SPOOL_ROUNDS", "6"))
 HOUR = 3600
 JOBS = {"stats": "--by .user --window 1h --stats .eur",
         "sums": "--by .user --reduce '$state + .eur'",
-        "once": "--by .id --within 7d --jq 'select($state == null) | .id'"}
+        "once": "--unique .id --within 7d --jq .id"}
 
 
 class Trial:

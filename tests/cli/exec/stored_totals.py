@@ -136,11 +136,10 @@ def test_the_hint_for_a_missing_key_drops_no_record_as_a_duplicate(root):
         equal(sorted(run("consume out")), ['{"id":1}', '{"id":2}', '{"n":1}', '{"n":2}', '{"n":3}', '{"n":4}'])
 
 
-def test_a_table_or_file_takes_a_second_stage(root):
+def test_a_file_takes_a_second_stage(root):
     run = Shell(prepare(root))
-    for target in "--to-table t --db shop.db", "--to-file out/%F.jsonl":
-        run(f"consume t -g g --by .k {target}", 2)
-        assert "a second consume" in run.said and "--peek" not in run.said, run.said
+    run("consume t -g g --by .k --to-file out/%F.jsonl", 2)
+    assert "a second consume" in run.said and "--peek" not in run.said, run.said
 
 
 def test_offsets_that_do_not_fit_have_a_way_on(root):

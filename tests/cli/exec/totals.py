@@ -149,7 +149,7 @@ def test_other_cores_give_the_same_totals_and_errors(root):
 def test_csv_has_a_column_for_each_part_of_a_total(root):
     run = shell(root)
     put(run, "t", '{"k":"a","v":1}', '{"k":"a","v":2}')
-    equal(run("consume t --by .k --csv '*'"), ["key,value", "a,2"])
+    equal(run("consume t --by .k --csv '*'"), ["k,count", "a,2"])
     equal(run("consume t --by .k --stats .v --csv '*' --no-header"), ["a,2,3,1,2,1.5"])
 
 

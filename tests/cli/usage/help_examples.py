@@ -115,7 +115,7 @@ def check_help(command, fixture):
 def check_sections(fixture):
     text = output("spool consume --help", fixture)
     assert "\nconsumer group options:\n  -g, " in text
-    for subject, names in (("totals and $state", "by stats reduce window within state"),
+    for subject, names in (("totals and $state", "by sum unique reduce window within state"),
                            ("table and file", "to-table db to-file"), ("join", "lookup")):
         section = text.partition(f"\n{subject} options:\n")[2].partition("\n\n")[0]
         assert re.findall(r"^ {6}--(\S+)", section, re.M) == names.split(), (subject, section)

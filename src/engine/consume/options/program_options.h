@@ -28,16 +28,18 @@ struct Measure {
   std::string name;    ///< It identifies the measure in a saved state.
   std::string option;  ///< for messages
   JsonQuery query;
+  bool is_optional = false;  ///< A record may lack its field.
+  bool takes_times = false;  ///< Only --min and --max use it.
 
   [[nodiscard]] bool has_sketch() const { return kind != Kind::kStats; }
 };
 
 struct MeasureColumn {
-  enum class Function : std::uint8_t { kCount, kSum, kMin, kMax, kMean };
+  enum class Function : std::uint8_t { kCount, kSum, kMin, kMax, kMean, kPercentile, kMedian };
   std::string name;
   std::size_t measure = 0;
-  Function function = Function::kCount;  ///< of Kind::kStats
-  std::int64_t share = 0;                ///< of Kind::kRanks, in millionths
+  Function function = Function::kCount;
+  std::int64_t share = 0;  ///< of kPercentile, in millionths
 };
 
 /// What a job with $state computes.
@@ -46,7 +48,7 @@ struct AggregateOptions {
   std::vector<KeyPart> keys;
   std::vector<Measure> measures;  ///< They are sorted, so the order of the options is free.
   std::vector<MeasureColumn> columns;
-  /// A total is a flat row with a count, and not a pair of `key` and `value`.
+  /// A total is a flat row, and not a pair of `key` and `value`.
   bool gives_rows = false;
   bool is_unique = false;
   std::optional<JsonQuery> reduce;
@@ -55,12 +57,13 @@ struct AggregateOptions {
   std::string window_name = "window";
   std::int64_t window_ms = 0;  ///< With months, this is the most that a window can last.
   int window_months = 0;
+  bool has_dates = false;  ///< A row's window is whole days, and is given as a local date.
   std::int64_t within_ms = 0;
   std::optional<std::int64_t> printed_max;  ///< -c, if totals are printed
   ShapeOptions times;  ///< With --window or --within, --timestamp-from reads the input.
 
   [[nodiscard]] bool gives_totals() const { return !jq && !is_unique; }
-  [[nodiscard]] bool has_measures() const { return gives_rows || !measures.empty(); }
+  [[nodiscard]] bool has_measures() const { return !reduce && (gives_rows || !measures.empty()); }
   /// Returns the names of the columns that identify a row.
   [[nodiscard]] std::vector<std::string> key_names() const {
     std::vector<std::string> out;
@@ -71,7 +74,7 @@ struct AggregateOptions {
   }
   [[nodiscard]] std::vector<std::string> column_names() const {
     std::vector<std::string> out = key_names();
-    out.emplace_back("count");
+    out.emplace_back(reduce ? "value" : "count");
     for (const MeasureColumn& column : columns)
       out.push_back(column.name);
     return out;
@@ -81,7 +84,9 @@ struct AggregateOptions {
     std::vector<JsonQuery> out;
     for (const KeyPart& part : keys)
       out.push_back(part.query);
-    for (const auto& query : {reduce, totals_jq})
+    for (const Measure& measure : measures)
+      out.push_back(measure.query);
+    for (const auto& query : {reduce, jq, totals_jq})
       if (query) out.push_back(*query);
     return out;
   }
@@ -142,7 +147,8 @@ struct ProgramOptions {
   }
   /// The option that names the program, for messages.
   [[nodiscard]] std::string_view flag() const {
-    if (aggregate && !jq) return aggregate->reduce ? "--reduce" : "--by";
+    if (aggregate && !jq)
+      return aggregate->is_unique ? "--unique" : aggregate->reduce ? "--reduce" : "--by";
     if (has_program() && !has_command())
       return jq ? "--jq" : shape.key_from ? "--key-from" : "--timestamp-from";
     return pipes() ? "--pipe" : run.empty() ? "--exec" : "--run";

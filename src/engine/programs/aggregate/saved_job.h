@@ -21,6 +21,7 @@ struct SavedJob {
   PartitionOffsets included = {};
   /// Some totals may have yet to be stored. A row that does not say so counts as if they had.
   bool has_pending = true;
+  bool has_estimated = false;  ///< As in Aggregator.
 
   /// Describes the command, with the local zone of this moment.
   [[nodiscard]] static SavedJob of_command(const ConsumeOptions& options,

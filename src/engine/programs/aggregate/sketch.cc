@@ -5,7 +5,6 @@
 #include <bit>
 #include <cmath>
 #include <cstring>
-#include <iterator>
 #include <numbers>
 #include <vector>
 
@@ -14,6 +13,7 @@
 
 #include "base/encoding.h"
 #include "base/text_file.h"
+#include "format/jq/exact_number.h"
 
 namespace spool {
 namespace {
@@ -138,17 +138,39 @@ void Sketch::add_number(double number) {
   }
 }
 
+std::uint64_t Sketch::count_numbers() const {
+  std::uint64_t out = 0;
+  for (const SketchBin bin : items<SketchBin>())
+    out += bin.count;
+  return out;
+}
+
+/// The least number has the rank 1. There must be one.
+double Sketch::number_at(std::uint64_t rank) const {
+  std::uint64_t passed = 0;
+  for (const SketchBin bin : items<SketchBin>())
+    if ((passed += bin.count) >= rank) return number_of_ordered_bits(bin.greatest);
+  return number_of_ordered_bits(items<SketchBin>().back().greatest);
+}
+
 void Sketch::append_percentile(std::int64_t share, std::string& out) const {
   __extension__ using Wide = __int128;
-  Wide left = 0;
-  for (const SketchBin bin : items<SketchBin>())
-    left += Wide{bin.count} * share;
-  for (const SketchBin bin : items<SketchBin>()) {
-    if ((left -= Wide{bin.count} * 1'000'000) > 0) continue;
-    fmt::format_to(std::back_inserter(out), "{}", number_of_ordered_bits(bin.greatest));
-    return;
+  constexpr std::int64_t kWhole = 1'000'000;
+  const auto rank = (Wide{count_numbers()} * share + kWhole - 1) / kWhole;
+  out += used_ == 0 ? "null" : fmt::to_string(number_at(static_cast<std::uint64_t>(rank)));
+}
+
+void Sketch::append_median(std::string& out) const {
+  if (used_ == 0) return append_percentile(0, out);
+  // As decimals, so that the mean of 0.1 and 0.2 is 0.15.
+  const std::uint64_t count = count_numbers();
+  ExactNumber sum;
+  for (const std::uint64_t rank : {(count + 1) / 2, count / 2 + 1}) {
+    const double number = number_at(rank);
+    ExactNumber term;
+    sum.add(term.parse(fmt::to_string(number)) ? term : ExactNumber::approximately(number));
   }
-  out += "null";
+  out += fmt::to_string(static_cast<double>(sum.value() / 2));
 }
 
 void Sketch::save(std::string& out) const {

@@ -35,6 +35,9 @@ class [[gnu::packed]] Sketch {
   [[nodiscard]] std::int64_t distinct_values() const;
   /// Appends the least number that is not below `share` millionths of all, or null.
   void append_percentile(std::int64_t share, std::string& out) const;
+  /// Appends the middle number, the mean of the middle two, or null.
+  void append_median(std::string& out) const;
+  [[nodiscard]] bool is_exact() const { return level_ == 0; }
 
   /// The saved form is the level, a blank, and the items in base64.
   void save(std::string& out) const;
@@ -47,6 +50,8 @@ class [[gnu::packed]] Sketch {
   void insert(Item* at, Item item);
   void add_to_registers(std::uint64_t hash);
   void merge_bins();
+  [[nodiscard]] std::uint64_t count_numbers() const;
+  [[nodiscard]] double number_at(std::uint64_t rank) const;
 
   std::uint32_t capacity_ = 0;  ///< Both count bytes.
   std::uint32_t used_ = 0;

@@ -39,7 +39,7 @@ class TermRun final : public RecordRun {
   [[nodiscard]] std::string_view copy(std::string_view text);
 
   TermReader reader_;
-  const Measures measures_;
+  Measures measures_;
   const bool has_measures_;
   const std::size_t values_per_term_ = reader_.usual_values().size();
   std::vector<Term> terms_;
