@@ -1,6 +1,6 @@
 #!/bin/sh
 # On Apache Kafka, a stage over two topics stores exact totals and drops duplicates, through a kill
-# and a restart of the broker.
+# and a restart of the broker. Another job keeps them in a PostgreSQL table.
 . "$(dirname "$0")/common.sh"
 
 need_broker
@@ -25,8 +25,7 @@ total() {
 	exec spool consume web app -g sums -X group.instance.id=one --by .shop --stats .eur --to sums "$@"
 }
 drop_duplicates() {
-	# shellcheck disable=SC2016  # a jq program
-	spool consume web app -g once --by .id --within 1d --jq 'select($state == null) | .id' --to once
+	spool consume web app -g once --unique .id --within 1d --jq .id --to once
 }
 
 spool topics create web app -p 3
@@ -48,3 +47,15 @@ expect_eq "$(seq 250 | xargs)" "$(spool consume once | sort -n | xargs)" 'the id
 for topic in sums sums.state; do
 	spool topics describe $topic | grep -q 'cleanup.policy.*compact' || fail "$topic is not compacted"
 done
+PYTHONPATH=${script%/*}/../support python3 -B - <<'END'
+import subprocess
+from postgres import postgres
+
+job = ("spool consume web app -g report --by .shop --sum .eur --p50 .id --distinct .id "
+       "--to-table report --db postgresql://")
+more = """echo '{"id":251,"shop":1,"eur":1}' | spool produce web"""
+with postgres():
+    subprocess.run(f"{job} && {more} && {job}", shell=True, check=True)
+    rows = subprocess.check_output(["psql", "-XAtc", "select * from report order by shop"], text=True)
+assert rows == "0|300|30|150|125\n1|301|31|151|126\n", rows
+END

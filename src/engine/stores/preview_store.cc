@@ -11,7 +11,8 @@ class PreviewStore final : public RecordStore {
   PreviewStore(std::unique_ptr<RecordStore> target, DryRun& out)
       : target_(std::move(target)), out_(out) {
     name = target_->name;
-    batch_bytes = std::size_t{1} << 20;
+    // Each batch prints the totals that it changes.
+    batch_bytes = target_->has_totals ? target_->batch_bytes : std::size_t{1} << 20;
   }
 
   Result<std::vector<StorePosition>> positions() override { return std::vector<StorePosition>(); }
@@ -25,7 +26,12 @@ class PreviewStore final : public RecordStore {
   Result<StagedBatch> stage(StoreItems items, PositionMoves /*moves*/,
                             std::int64_t /*streak_max*/) override {
     staged_.assign(items.begin(), items.end());
-    return StagedBatch();
+    TRY_ASSIGN(derived_, target_->derive(items));
+    if (!derived_) return StagedBatch();
+    staged_.clear();
+    for (const StoreItem& row : derived_->rows)
+      staged_.push_back(&row);
+    return StagedBatch{derived_->refusals, derived_->refusals.empty()};
   }
   Result<void> commit() override {
     for (const StoreItem* item : std::exchange(staged_, {}))
@@ -42,6 +48,7 @@ class PreviewStore final : public RecordStore {
  private:
   const std::unique_ptr<RecordStore> target_;
   DryRun& out_;
+  std::optional<DerivedBatch> derived_;
   std::vector<const StoreItem*> staged_;
 };
 

@@ -14,6 +14,7 @@
 namespace spool {
 
 class DryRun;
+struct HeldRecord;
 
 /// One record, as a store holds it until its batch is written.
 struct StoreItem {
@@ -24,7 +25,8 @@ struct StoreItem {
   bool is_tombstone = false;
   bool is_unordered = false;  ///< It has no key, and its topic has several partitions.
   bool is_new = false;        ///< Its row must not exist yet, as that of a first total.
-  std::vector<std::string> json_nulls = {};  ///< These are the values of kJsonNullHeader.
+  std::vector<std::string> json_nulls = {};     ///< These are the values of kJsonNullHeader.
+  std::shared_ptr<const HeldRecord> held = {};  ///< for a program that runs once it has its state
 };
 /// It names a column whose null is JSON's and not SQL's, which the row itself cannot show.
 inline constexpr std::string_view kJsonNullHeader = "spool.json-null";
@@ -52,6 +54,14 @@ struct StagedBatch {
   std::vector<std::pair<std::size_t, Error>> refusals;
   /// If false, the store has given the batch up after its last refusal.
   bool is_open = true;
+};
+
+/// What a job with a state makes of a batch.
+struct DerivedBatch {
+  /// If there are any, the batch is given up, because its other items saw a state without them.
+  std::vector<std::pair<std::size_t, Error>> refusals;
+  std::vector<StoreItem> rows;
+  std::vector<std::size_t> sources;  ///< Each row has the index of its item, unless it is a total.
 };
 
 /// Errors say what the caller does next:
@@ -84,12 +94,17 @@ class RecordStore {
 
   /// For --dry-run, in place of positions(). It reads what preview() needs, and changes nothing.
   [[nodiscard]] virtual Result<void> inspect() = 0;
+  /// Returns what preview() is to print in place of the items, unless that is the items themselves.
+  [[nodiscard]] virtual Result<std::optional<DerivedBatch>> derive(StoreItems /*items*/) {
+    return std::nullopt;
+  }
   /// Checks an item as far as that needs no write, and prints it unless `out` is null.
   [[nodiscard]] virtual Result<void> preview(const StoreItem& item, DryRun* out) = 0;
 
   std::string name;  ///< This is the table with its schema, or the absolute pattern of the paths.
   std::size_t batch_bytes = 0;  ///< A batch is written once it takes this much memory.
   std::int64_t pause_ms = 0;    ///< With -f, this is the default time between two batches.
+  bool has_totals = false;
   /// It is set while stage() saves the positions of a reset, which accepts an edit of the job.
   bool is_reset = false;
 };

@@ -1,7 +1,5 @@
 #include "engine/stores/table_totals.h"
 
-#include <unordered_set>
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -10,11 +8,25 @@
 #include "base/shell_words.h"
 #include "base/text_file.h"
 #include "engine/programs/aggregate/input_checks.h"
+#include "engine/programs/record_copy.h"
 #include "format/escapes.h"
 #include "format/json_members.h"
+#include "format/json_type.h"
 #include "format/local_zone.h"
+#include "format/utf8.h"
 
 namespace spool {
+
+/// What a program needs of a record, apart from the value, which is the text of its item.
+struct HeldRecord {
+  RecordCopy record;
+  std::string topic;
+  std::int32_t partition;
+  std::shared_ptr<const JsonType> type;
+  std::int64_t window_start;
+  std::string terms;
+};
+
 namespace {
 
 /// PostgreSQL cannot index much more.
@@ -41,18 +53,28 @@ void unpack_terms(std::string_view packed, JsonResults& out) {
 
 }  // namespace
 
-Result<StoreItem> TableTotals::prepare(const RecordContext& record) {
-  TRY(reader_.evaluate(
-      {record.record->value.value_or(""), record.record, record.topic, record.partition},
-      unpacked_));
+Result<void> TableTotals::prepare(const RecordContext& record, StoreItem& item) {
+  JsonInput input{record.record->value.value_or(""), record.record, record.topic, record.partition};
+  TRY(reader_.read(input));
   const JsonResults& terms = reader_.terms();
   for (const JsonResults::Entry& key : std::span(terms.entries).subspan(options_.measures.size()))
-    if (key.size > kTotalKeyBytesMax || terms.text_of(key).contains('\0'))
+    if (const std::string_view text = terms.text_of(key);
+        text.size() > kTotalKeyBytesMax || text.contains('\0') || !is_utf8(text))
       return fail(Errc::kInvalid,
-                  "--by: the key of a table's row takes 2,000 bytes, and no \\u0000");
-  StoreItem item{{}, {}, TimestampMs(reader_.window_start())};
-  pack_terms(terms, item.text);
-  return item;
+                  fmt::format("{}: with --to-table, a key is at most 2,000 bytes of UTF-8, and has "
+                              "no \\u0000",
+                              options_.is_unique ? "--unique" : "--by"));
+  if (!needs_record()) {
+    item.timestamp = TimestampMs(reader_.window_start());
+    pack_terms(terms, item.text);
+    return {};
+  }
+  HeldRecord held{RecordCopy(*input.record, false), std::string(record.topic), record.partition,
+                  find_json_type(input.json),       reader_.window_start(),    {}};
+  pack_terms(terms, held.terms);
+  item.timestamp = reader_.time();
+  item.held = std::make_shared<const HeldRecord>(std::move(held));
+  return {};
 }
 
 std::vector<NewColumn> TableTotals::columns() const {
@@ -60,12 +82,18 @@ std::vector<NewColumn> TableTotals::columns() const {
   // Keys are compared as text, and a default such as "none" may follow numbers.
   for (const KeyPart& part : options_.keys)
     out.push_back({part.name, "text", true});
-  if (options_.window_ms > 0) out.push_back({options_.window_name, "timestamptz", true});
+  if (options_.window_ms > 0)
+    out.push_back({options_.window_name, options_.has_dates ? "date" : "timestamptz", true});
   if (out.empty()) out.push_back(kRecordKeyColumn);
-  if (options_.totals_jq) return out;
+  if (options_.totals_jq || options_.reduce) return out;
   out.push_back({"count", "bigint"});
   for (const MeasureColumn& column : options_.columns)
-    out.push_back({column.name, "numeric"});
+    if (!options_.measures[column.measure].takes_times) {
+      out.push_back({column.name, "numeric"});
+    } else if (!types_.empty() && types_[column.measure] != Measures::Type::kUnknown) {
+      const bool has_times = types_[column.measure] == Measures::Type::kTimes;
+      out.push_back({column.name, has_times ? "timestamptz" : "numeric"});
+    }
   return out;
 }
 
@@ -86,10 +114,15 @@ Result<void> TableTotals::check_primary_key() const {
                found.empty() ? "" : "--by NAME=PATH and --window NAME=DUR name the key columns"});
 }
 
+const std::string& TableTotals::group() const {
+  const JobOptions& job = context_.options.group;
+  return job.name ? *job.name : *job.peeked;
+}
+
 Error TableTotals::misfit(std::string_view why, std::string way_on) const {
   // Errc::kConflict would make the runner read the positions and try again.
   Error out{Errc::kExists, 0, fmt::format("the state of table {} {}", table_.name, why)};
-  out.hints = {std::move(way_on), rebuild_hint(*context_.options.group.name)};
+  out.hints = {std::move(way_on), rebuild_hint(group())};
   return out;
 }
 
@@ -99,7 +132,7 @@ Error TableTotals::foreign(std::string_view why) const {
   out.hints.back() =
       "to rebuild from the records that the input still has, rename the table, and run: " +
       spool_command(fmt::format("reset-offsets -g {} --all-topics --to-earliest --execute",
-                                shell_word(*context_.options.group.name)));
+                                shell_word(group())));
   return out;
 }
 
@@ -121,31 +154,43 @@ Result<bool> TableTotals::continue_job(const SavedJob& saved, const SavedJob& jo
   }
   if (changes.edit && !is_reset)
     return fail(
-        misfit(*changes.edit)
-            .with_hint(accept_hint("to go on from the saved state", *context_.options.group.name)));
+        misfit(*changes.edit).with_hint(accept_hint("to go on from the saved state", group())));
   if (changes.warning) context_.reporter().report(Level::kWarning, misfit(*changes.warning));
   return changes.reshapes_totals;
 }
 
-Result<void> TableTotals::load(StoreItems items, bool loads_all, Aggregator& states) {
-  const std::string select = "select name, state from spool_state where target = $1 and name ";
-  std::array<SqlValue, 2> values{{{table_.name}, {std::string(SavedJob::kKey)}}};
-  if (loads_all) TRY(db_.send(select + "<> $2", values));
-  const std::string select_one = select + "= $2";
-  std::unordered_set<std::string> asked;
-  for (const StoreItem* const item : loads_all ? StoreItems() : items) {
-    unpack_terms(item->text, unpacked_);
-    for (const auto& key : std::span(unpacked_.entries).subspan(options_.measures.size())) {
-      values[1].text = Aggregator::saved_key(item->timestamp.value(), unpacked_.text_of(key));
-      if (asked.insert(values[1].text).second) TRY(db_.send(select_one, values));
-    }
+Result<void> TableTotals::ask_for_states(const StoreItem& item) {
+  unpack_terms(item.held ? item.held->terms : item.text, scratch_);
+  const std::int64_t start = item.held ? item.held->window_start : item.timestamp.value();
+  for (const auto& key : std::span(scratch_.entries).subspan(options_.measures.size())) {
+    TRY(rows_.ask(start, scratch_.text_of(key)));
+    if (options_.within_ms == 0) continue;
+    TRY(rows_.ask(start - options_.within_ms, scratch_.text_of(key)));
+    TRY(rows_.ask(start + options_.within_ms, scratch_.text_of(key)));
   }
-  TRY_ASSIGN(const auto rows, db_.sync());
-  for (const auto& row : rows)
-    if (!states.load(row[0], row[1]))
-      return fail(misfit("is damaged, or belongs to a newer spool"));
-  states.finish_load();
-  if (loads_all) states.change_all_totals();
+  return {};
+}
+
+/// Adds a record to its states, and its own result, if it has one, to the rows of `out`.
+Result<void> TableTotals::add(const StoreItem& item, Aggregator& states, DerivedBatch& out) {
+  if (!item.held) {
+    unpack_terms(item.text, scratch_);
+    return states.keep_terms(item.timestamp.value(), scratch_);
+  }
+  const HeldRecord& held = *item.held;
+  std::vector<HeaderView> headers;
+  RecordView record{held.record.offset, item.timestamp, held.record.view(headers).key, item.text,
+                    &headers};
+  if (item.is_tombstone) record.value.reset();
+  TRY(states.evaluate_timed({item.text, &record, held.topic, held.partition, held.type.get()},
+                            scratch_));
+  states.keep();
+  if (options_.gives_totals() || (scratch_.entries.empty() && !item.is_tombstone)) return {};
+  StoreItem& row = out.rows.emplace_back(item);
+  if (!options_.jq || item.is_tombstone) return {};
+  row.text.clear();
+  for (const JsonResults::Entry& entry : scratch_.entries)
+    row.text.append(scratch_.text_of(entry)) += '\n';
   return {};
 }
 
@@ -175,66 +220,74 @@ Result<StoreItem> TableTotals::row_of(const Aggregator::Total& total) const {
       {"--by NAME=PATH and --window NAME=DUR name the key columns"}));
 }
 
-Result<std::vector<StoreItem>> TableTotals::update(StoreItems items, Facts facts) {
-  TRY(check_primary_key());
-  TRY(check_later_input(context_, checked_topics_));
-  // Locking the job's row makes the batches of two workers follow each other.
-  TRY_ASSIGN(const auto locked,
-             db_.query("insert into spool_state values ($1, $2, '') on conflict (target, name) "
-                       "do update set state = spool_state.state returning state",
-                       {{table_.name}, {std::string(SavedJob::kKey)}}));
-  const std::string& saved_text = locked.at(0).at(0);
-  const auto saved = SavedJob::parse(saved_text);
-  if (!saved && !saved_text.empty()) return fail(misfit("belongs to a newer spool"));
+/// Refuses a state that does not belong to the table's rows.
+Result<std::optional<SavedJob>> TableTotals::read_job(Facts facts) {
+  TRY_ASSIGN(const std::string text, rows_.read_job());
+  auto saved = SavedJob::parse(text);
+  if (!saved && !text.empty()) return fail(misfit("belongs to a newer spool"));
   if (!saved && facts.has_counted)
     return fail(misfit("is gone", "restore the database, if a backup has spool_state"));
-  if (!saved && !facts.is_empty)
+  if (!saved && !facts.is_empty && options_.gives_totals())
     return fail(foreign("is new, but the table has rows, which its totals would replace"));
   if (saved && options_.window_ms > 0 && !saved->setting("zone").empty()) {
     JobZone zone{std::string(saved->setting("zone"))};
     keep_job_zone(zone, table_.name, context_.reporter());
   }
-  const SavedJob job = SavedJob::of_command(context_.options, context_.filter);
-  TRY_ASSIGN(const bool reshapes,
-             saved ? continue_job(*saved, job, facts.is_reset) : Result<bool>(false));
+  return saved;
+}
 
-  Aggregator states(options_, Aggregator::Use::kStore, context_.reporter());
+Result<DerivedBatch> TableTotals::update(StoreItems items, Facts facts) {
+  if (options_.gives_totals()) TRY(check_primary_key());
+  TRY(check_later_input(context_, checked_topics_));
+  rows_.use = facts.use;
+  const bool stores = facts.use == StateRows::Use::kStore;
+  TRY_ASSIGN(const auto saved, read_job(facts));
+  SavedJob job = SavedJob::of_command(context_.options, context_.filter);
+  // A dry run may try any edit.
+  TRY_ASSIGN(const bool reshapes,
+             saved ? continue_job(*saved, job, facts.is_reset || !stores) : Result<bool>(false));
+
   // A reset may have accepted a new table.
-  TRY(load(items, reshapes || (facts.is_reset && facts.is_empty), states));
-  for (const StoreItem* const item : items) {
-    unpack_terms(item->text, unpacked_);
-    TRY(states.keep_terms(item->timestamp.value(), unpacked_));
+  const bool writes_all =
+      stores && options_.gives_totals() && (reshapes || (facts.is_reset && facts.is_empty));
+  if (writes_all) TRY(rows_.ask_all());
+  for (const StoreItem* const item : writes_all ? StoreItems() : items)
+    TRY(ask_for_states(*item));
+  Aggregator states(options_, Aggregator::Use::kStore, context_.reporter());
+  TRY_ASSIGN(const bool is_intact, rows_.load(states));
+  if (!is_intact) return fail(misfit("is damaged, or belongs to a newer spool"));
+  if (writes_all) states.change_all_totals();
+  states.has_estimated = saved && saved->has_estimated;
+
+  DerivedBatch out;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (auto added = add(*items[i], states, out); !added)
+      out.refusals.emplace_back(i, std::move(added.error()));
+    out.sources.resize(out.rows.size(), i);
   }
-  std::vector<StoreItem> rows;
+  if (!out.refusals.empty()) return DerivedBatch{std::move(out.refusals), {}, {}};
   TRY(states.give_totals([&](const Aggregator::Total& total) -> Result<bool> {
-    TRY_ASSIGN(rows.emplace_back(), row_of(total));
+    TRY_ASSIGN(out.rows.emplace_back(), row_of(total));
     return true;
   }));
-  Result<void> sent;
-  const std::string upsert =
-      "insert into spool_state values ($1, $2, $3) on conflict (target, name) "
-      "do update set state = excluded.state";
-  const auto write = [&](std::string_view name, std::optional<std::string_view> state) {
-    const std::array<SqlValue, 3> values{
-        {{table_.name}, {std::string(name)}, {std::string(*state)}}};
-    if (sent) sent = db_.send(upsert, values);
-  };
-  states.save(write);
+  types_.clear();
+  for (std::size_t i = 0; i < options_.measures.size(); ++i)
+    types_.push_back(states.measures().type_of(i));
+
+  states.save(std::bind_front(&StateRows::write, &rows_));
+  job.has_estimated = states.has_estimated;
   // A job that has counted nothing can still be corrected in any way.
-  if ((saved || !items.empty()) && job.text() != saved_text) write(SavedJob::kKey, job.text());
-  TRY(sent);
-  TRY(db_.sync());
-  return rows;
+  if (saved ? job.text() != saved->text() : !items.empty()) rows_.write(SavedJob::kKey, job.text());
+  TRY(rows_.finish());
+  return out;
 }
 
 Result<bool> TableTotals::forget(bool is_rebuilt) {
-  TRY_ASSIGN(const auto flags, db_.query("select max(substr(state, 1, 1)) from spool_state "
-                                         "where target = $1 and name <> 'job'",
-                                         {{table_.name}}));
-  if (unsigned most = 0; !is_rebuilt && table_.exists && number(flags.at(0).at(0), most) &&
-                         most < WindowedStates::kGiven)
-    return false;
-  TRY(db_.query("delete from spool_state where target = $1", {{table_.name}}));
+  if (!is_rebuilt && table_.exists && options_.gives_totals()) {
+    TRY_ASSIGN(const bool was_emptied, rows_.has_stored_total());
+    if (!was_emptied) return false;
+  }
+  TRY(rows_.delete_all());
   return true;
 }
 
