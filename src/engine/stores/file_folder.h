@@ -1,19 +1,23 @@
 #pragma once
 /// Commits files to the folder of --to-file, together with the positions. New files wait in its
-/// subfolder `.spool-files`. Replacing the state file there commits them, and whoever holds that
-/// subfolder's lock next renames them. So a visible file is whole, and never changes.
-/// spool-formats(5) describes the state file.
+/// subfolder `.spool-files`. Replacing the state file there commits them, and whoever holds the
+/// lock there next renames them. So a visible file is whole, and never changes. spool-formats(5)
+/// describes the state file.
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "engine/stores/record_store.h"
-#include "io/unique_fd.h"
+#include "io/fs.h"
 
 namespace spool {
 
 /// Call lock(), change the targets and add files, and then call commit() or unlock().
+///
+/// A few seconds after a signal, add_file() and commit() fail with Errc::kCancelled. A commit that
+/// has taken effect by then succeeds, but may leave files for the next run to rename.
 class FileFolder {
  public:
   /// What the folder has saved for one pattern of paths.
@@ -22,8 +26,9 @@ class FileFolder {
     std::vector<StorePosition> positions;
   };
 
-  /// `root` ends in a slash.
-  explicit FileFolder(const std::string& root) : root_(root), work_(root + ".spool-files/") {}
+  /// Borrows `fs`. `root` ends in a slash.
+  FileFolder(Fs& fs, const std::string& root)
+      : fs_(fs), root_(root), work_(root + ".spool-files/") {}
 
   /// Reads the state, and changes nothing.
   [[nodiscard]] Result<void> read();
@@ -44,14 +49,26 @@ class FileFolder {
 
  private:
   [[nodiscard]] Result<void> parse(std::string_view body, const std::string& path);
+  [[nodiscard]] std::string state_text() const;
+  [[nodiscard]] std::string staged_path(std::int64_t commit_ms, std::size_t index) const;
+  [[nodiscard]] Result<void> make_folder(const std::string& path);
+  [[nodiscard]] Result<void> sync_folders(const std::set<std::string>& folders,
+                                          std::int64_t stop_ms);
+  [[nodiscard]] Result<void> prepare_folders();
+  [[nodiscard]] Result<void> check_staged();
   [[nodiscard]] Result<void> save();
-  [[nodiscard]] Result<void> publish();
+  [[nodiscard]] Result<void> recover();
+  [[nodiscard]] Result<void> publish(const std::vector<std::size_t>& indexes);
 
+  Fs& fs_;
   const std::string root_;
   const std::string work_;
-  UniqueFd lock_;
+  std::unique_ptr<File> lock_;
+  std::uint32_t mode_ = 0;       ///< The lock file and the state file get these permissions.
+  std::int64_t synced_ms_ = -1;  ///< This process has synced all renames of this commit.
   std::int64_t next_commit_ms_ = 0;
   std::vector<std::string> next_files_;
+  std::string saved_text_;  ///< This is the state file as it was read, or empty.
   // These are the contents of the state file.
   std::int64_t commit_ms_ = 0;
   std::vector<std::string> files_;

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <zstd.h>
 
 #include "base/shell_words.h"
 #include "engine/programs/dry_run/dry_run.h"
@@ -10,18 +11,36 @@
 #include "engine/stores/file_folder.h"
 #include "engine/stores/path_pattern.h"
 #include "format/local_zone.h"
+#include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
+/// Unlike Compressor, which makes Kafka's batches, it adds the checksum that `zstd -t` tests.
+Result<void> compress_zstd_file(std::string_view text, Buffer& out) {
+  thread_local const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
+                                                                                  ZSTD_freeCCtx);
+  if (context == nullptr) throw std::bad_alloc();
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_compressionLevel, 1);
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1);
+  out.resize(ZSTD_compressBound(text.size()));
+  const std::size_t size =
+      ZSTD_compress2(context.get(), out.data(), out.size(), text.data(), text.size());
+  if (ZSTD_isError(size) != 0)
+    return fail(Errc::kIo, fmt::format("--to-file: cannot compress: {}", ZSTD_getErrorName(size)));
+  out.resize(size);
+  return {};
+}
+
 class FileStore final : public RecordStore {
  public:
   FileStore(const SinkContext& context, PathPattern pattern)
-      : context_(context), pattern_(std::move(pattern)), folder_(pattern_.root()) {
-    if (pattern_.codec() == Codec::kGzip) compressor_.emplace(Codec::kGzip);
-    if (pattern_.codec() == Codec::kZstd) compressor_.emplace(Codec::kZstd, 1);
+      : context_(context),
+        pattern_(std::move(pattern)),
+        folder_(context.engine.fs != nullptr ? *context.engine.fs : posix_fs(), pattern_.root()) {
+    if (pattern_.codec() == Codec::kGzip) gzip_.emplace(Codec::kGzip);
     // Compression needs a copy of a file's text, and room for the result.
-    batch_bytes = std::size_t{compressor_ ? 40U : 64U} << 20;
+    batch_bytes = std::size_t{pattern_.codec() ? 40U : 64U} << 20;
     pause_ms = 60'000;
   }
 
@@ -29,7 +48,7 @@ class FileStore final : public RecordStore {
     TRY(folder_.lock());
     folder_.unlock();
     std::error_code error;
-    name = std::filesystem::canonical(pattern_.root(), error) / pattern_.relative();
+    name = std::filesystem::weakly_canonical(pattern_.root(), error) / pattern_.relative();
     if (error)
       return fail(
           system_error(error.value(), fmt::format("--to-file: cannot find '{}'", pattern_.root())));
@@ -140,8 +159,9 @@ class FileStore final : public RecordStore {
     }
     for (auto& [stem, pieces] : files) {
       Buffer packed;
-      if (compressor_) {
-        TRY(compressor_->compress(as_bytes(joined(pieces)), packed));
+      if (pattern_.codec()) {
+        const std::string text = joined(pieces);
+        TRY(gzip_ ? gzip_->compress(as_bytes(text), packed) : compress_zstd_file(text, packed));
         pieces = {packed.text()};
       }
       TRY(folder_.add_file(pattern_.file_of(stem, folder_.next_commit_ms()), pieces));
@@ -164,7 +184,7 @@ class FileStore final : public RecordStore {
   PathPattern pattern_;
   FileFolder folder_;
   EventTimes times_{shape_, context_.reporter()};
-  std::optional<Compressor> compressor_;
+  std::optional<Compressor> gzip_;
   std::string zone_;  ///< This run names files in this zone. It is empty if the path has no time.
   std::string text_;  ///< It is scratch space.
 };

@@ -5,6 +5,7 @@
 #include <ctime>
 #include <filesystem>
 #include <glob.h>
+#include <strings.h>
 
 #include <climits>
 #include <fmt/format.h>
@@ -22,6 +23,12 @@ constexpr std::size_t kFileStampBytes = 21;
 Unexpected bad_path_pattern(const std::string& why) {
   return fail(Errc::kUsage, "--to-file: " + why,
               {R"(a path has times and jq expressions, as in 'out/%F/%H-\(.user).jsonl.gz')"});
+}
+
+/// `ending` is in lower case, and also matches capitals.
+bool has_file_ending(std::string_view name, std::string_view ending) {
+  return name.size() >= ending.size() &&
+         ::strncasecmp(&name[name.size() - ending.size()], ending.data(), ending.size()) == 0;
 }
 
 /// Returns a pattern for glob(3), in which each time of `format` is a number.
@@ -51,7 +58,7 @@ Result<PathPattern> PathPattern::compile(std::string text) {
       (std::filesystem::exists(text, ignored) && !std::filesystem::is_regular_file(text, ignored)))
     return bad_path_pattern(fmt::format("'{}' does not name a regular file", text));
   for (const char* suffix : {".xz", ".bz2", ".lz4", ".zip", ".zstd", ".parquet", ".avro"})
-    if (text.ends_with(suffix))
+    if (has_file_ending(text, suffix))
       return bad_path_pattern(
           fmt::format("cannot write {} files, only text, .gz and .zst", suffix));
   PathPattern out;
@@ -92,12 +99,13 @@ Result<void> PathPattern::compile_parts(std::string_view rest) {
 }
 
 std::optional<Codec> PathPattern::codec() const {
-  if (suffix_.ends_with(".gz")) return Codec::kGzip;
-  return suffix_.ends_with(".zst") ? std::optional(Codec::kZstd) : std::nullopt;
+  if (has_file_ending(suffix_, ".gz")) return Codec::kGzip;
+  return has_file_ending(suffix_, ".zst") ? std::optional(Codec::kZstd) : std::nullopt;
 }
 
 bool PathPattern::names_csv() const {
-  return suffix_.ends_with(".csv") || suffix_.ends_with(".csv.gz") || suffix_.ends_with(".csv.zst");
+  return has_file_ending(suffix_, ".csv") || has_file_ending(suffix_, ".csv.gz") ||
+         has_file_ending(suffix_, ".csv.zst");
 }
 
 Result<std::string> PathPattern::stem_of(const JsonInput& input) {

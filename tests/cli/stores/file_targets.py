@@ -32,6 +32,19 @@ def test_names_and_formats(root):
         assert next(run.folder.glob("out/b/*")).read_bytes().startswith(b"\x1f\x8b")
 
 
+def test_endings_in_capitals_and_checksum(root):
+    run = Shell(root)
+    run("produce t", text="a\n")
+    for name in "x.GZ", "y.Zst":
+        run(f"consume t -g {name} --to-file out/{name}")
+    equal(files(run), [("x.GZ", "a\n"), ("y.Zst", "a\n")])
+    assert next(run.folder.glob("out/x*")).read_bytes().startswith(b"\x1f\x8b")
+    packed = next(run.folder.glob("out/y*")).read_bytes()
+    assert packed.startswith(b"\x28\xb5\x2f\xfd")
+    damaged = subprocess.run(["zstd", "-t"], input=packed.replace(b"a\n", b"b\n"), capture_output=True, check=False)
+    assert damaged.returncode != 0
+
+
 def test_job_keeps_its_zone(root):
     def feed(text):
         run("produce t", text=json.dumps({"at": text}) + "\n")
@@ -61,7 +74,8 @@ def test_follower_writes_when_it_ends(root):
 def test_refused_paths(root):
     run = Shell(root)
     run("produce t", text="a,b\n")
-    for path in "out/x.csv", "out/%F.csv.gz", "~/x", "out/", "out/%q", "out/x.parquet", "s3://b/x", r"out/\(.a":
+    for path in ("out/x.csv", "out/%F.csv.gz", "out/X.CSV", "~/x", "out/", "out/%q", "out/x.parquet", "out/x.XZ",
+                 "s3://b/x", r"out/\(.a"):
         run(f"consume t -g job --to-file '{path}'", 2)
     equal(os.listdir(run.folder), ["log"])
     run(r"consume t -g job --to-file out/x.csv -F '%v\n'")
