@@ -76,9 +76,18 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)
       offsets[by_id_[static_cast<std::size_t>(c.lane)]] = c.next;
-    for (const auto& [at, offset] : offsets)
+    const std::size_t common_bytes = target.metadata.size();
+    for (const auto& [at, offset] : offsets) {
+      std::string own;
       if (const auto first = first_offsets_[at])
-        target.metadata += fmt::format("{}{}{}", partition_label(at), kFirstWord, first->value());
+        own = fmt::format("{}{}", kFirstWord, first->value());
+      if (observer != nullptr) {
+        const std::string word =
+            observer->partition_word(at, common_bytes + own.size(), transaction != nullptr);
+        own += own.empty() || word.empty() ? word : " " + word;
+      }
+      if (!own.empty()) target.metadata += partition_label(at) + own;
+    }
     if (group_.offsets_file)
       target.store = [this, ids = topic_ids_, note](const PartitionOffsets& changes) {
         OffsetWitnesses witnesses;
