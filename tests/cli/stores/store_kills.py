@@ -2,7 +2,7 @@
 # ctest: long slow
 """A kill at each sync and rename of --to-table and --to-file, and at each message to PostgreSQL.
 
-Each good record must be stored once. Each bad one must be dead-lettered, and the group must not pass the target."""
+Each good record must be stored once, each bad one dead-lettered once, and the group must not pass the target."""
 
 import itertools
 import json
@@ -18,6 +18,7 @@ from harness import SPOOL, equal, main
 def kill_at_each(db, job, calls, stored):
     """strace counts the calls of each thread. `stored` returns the numbers in the target."""
     sent = kills = 0
+    reset = set()  # A reset has these bad records tried again.
     for call in calls:
         for nth in itertools.count(1):
             db("produce t", text=f'{{"n":{sent},"u":"a"}}\n{{"bad":{sent}}}\n{{"n":{sent + 1},"u":"b"}}\n')
@@ -30,6 +31,7 @@ def kill_at_each(db, job, calls, stored):
             equal(len(set(stored())), len(stored()))
             # A reset to the group's offset is refused, or else it skips nothing.
             if nth % 2 == 0:
+                reset.add(sent - 2)
                 db("reset-offsets -g t -t t --to-current --execute")
                 db(job, None)
                 if "would double" in db.said:
@@ -39,7 +41,9 @@ def kill_at_each(db, job, calls, stored):
             if done.returncode == 0:
                 break
             kills += 1
-    equal({json.loads(line)["bad"] for line in db("consume bad")}, set(range(0, sent, 2)))
+    dead = [json.loads(line)["bad"] for line in db("consume bad")]
+    equal(set(dead), set(range(0, sent, 2)))
+    equal([n for n in dead if dead.count(n) > 1 and n not in reset], [])
     assert kills >= 5, kills
 
 
