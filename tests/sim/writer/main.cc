@@ -4,8 +4,8 @@
 ///     spool_writer_sim [FIRST_SEED] [COUNT]    counts the endings; status 1 if something broke
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
-/// With --workers, --memories, --totals or --files first, the header of that name has the
-/// schedules.
+/// With --workers, --memories, --totals, --files or --folders first, the header of that name has
+/// the schedules.
 /// schedule.h describes those of --sources, --targets, --refusals, --transactions, --backups,
 /// --stages and --markers.
 
@@ -21,6 +21,7 @@
 
 #include "base/check.h"
 #include "files.h"
+#include "folders.h"
 #include "memories.h"
 #include "schedule.h"
 #include "totals.h"
@@ -88,6 +89,7 @@ int main(int argc, char** argv) {
                    : kind == "--memories"     ? run_memories
                    : kind == "--totals"       ? run_totals
                    : kind == "--files"        ? run_files
+                   : kind == "--folders"      ? run_folders
                    : kind == "--sources"      ? run_sources
                    : kind == "--targets"      ? run_targets
                    : kind == "--refusals"     ? run_refusals
