@@ -35,26 +35,35 @@ Result<void> PostgresConnection::load(const std::string& url) {
 
 Result<void> PostgresConnection::connect(bool replicates) {
   // The URL overrides what precedes it. An empty value is ignored.
-  const std::array<const char*, 8> keys{
-      "connect_timeout", "tcp_user_timeout", "keepalives_idle", "fallback_application_name",
-      "dbname",          "client_encoding",  "replication"};
-  const std::array<const char*, 8> values{
-      "10", "30000", "30", "spool", url_.c_str(), "UTF8", replicates ? "database" : ""};
-  // A server that is up and has never let this run in has refused the login or the name. It may
-  // have come up just now, so it gets a second try.
-  for (bool is_up = false;; is_up = true) {
-    connection_ = PQconnectdbParams(keys.data(), values.data(), 1);
-    if (PQstatus(connection_) == CONNECTION_OK) break;
+  const std::array<const char*, 9> keys{
+      "connect_timeout",      "tcp_user_timeout", "keepalives_idle", "fallback_application_name",
+      "target_session_attrs", "dbname",           "client_encoding", "replication"};
+  const char* const session = needs_primary_ ? "read-write" : "";
+  const std::array<const char*, 9> values{
+      "10", "30000", "30", "spool", session, url_.c_str(), "UTF8", replicates ? "database" : ""};
+  connection_ = PQconnectdbParams(keys.data(), values.data(), 1);
+  if (PQstatus(connection_) != CONNECTION_OK) {
     if (!user_.empty()) return lost(Errc::kUnreachable);
     const PGPing ping = PQpingParams(keys.data(), values.data(), 1);
     if (ping == PQPING_NO_ATTEMPT) return lost(Errc::kUsage);
     if (ping != PQPING_OK) return lost(Errc::kUnreachable);
-    if (is_up) return lost(Errc::kLoginRefused);
-    close();
+    TRY(repeat_first_login());
   }
   user_ = sql_name(PQuser(connection_));
   PQsetNoticeProcessor(connection_, [](void*, const char*) {}, nullptr);
   return sent(PQsetnonblocking(connection_, 1) == 0 ? 1 : 0);
+}
+
+/// A server that is up and has never let this run in has refused the login or the name, unless it
+/// has come up just now, or has no free connection. A second try tells these apart.
+Result<void> PostgresConnection::repeat_first_login() {
+  // libpq gives the SQLSTATE of a failed login only as a field of its verbose message.
+  const PGVerbosity usual = PQsetErrorVerbosity(connection_, PQERRORS_VERBOSE);
+  PQreset(connection_);
+  PQsetErrorVerbosity(connection_, usual);
+  if (PQstatus(connection_) == CONNECTION_OK) return {};
+  const bool is_full = std::string_view(PQerrorMessage(connection_)).contains(":  53300: ");
+  return lost(is_full ? Errc::kUnreachable : Errc::kLoginRefused);
 }
 
 void PostgresConnection::close() {
@@ -156,7 +165,8 @@ Unexpected PostgresConnection::error_of(const PGresult* answer) const {
   if (is("23503")) return fail(Errc::kInvalid, text, {kForeignKeyHint});
   if (is("21", "22", "23", "44", "54000", "P0001")) return fail(Errc::kInvalid, text);
   if (is("40", "55P03")) return fail(Errc::kTimeout, text);
-  if (is("08", "25006", "25P03", "53", "57P")) return fail(Errc::kUnreachable, text);
+  // Among these are a standby, and the timeouts of a transaction and of a statement.
+  if (is("08", "25006", "25P03", "25P04", "53", "57")) return fail(Errc::kUnreachable, text);
   return fail(is("42501") ? Errc::kDenied : Errc::kIo, text);
 }
 

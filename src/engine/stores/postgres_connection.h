@@ -13,7 +13,8 @@
   F(PQenterPipelineMode) F(PQexitPipelineMode) F(PQpipelineSync) F(PQsendPrepare) F(PQsendQuery) \
   F(PQsendQueryPrepared) F(PQputCopyData) F(PQputCopyEnd) F(PQgetResult) F(PQresultStatus) \
   F(PQresultErrorField) F(PQcmdTuples) F(PQntuples) F(PQnfields) F(PQgetvalue) F(PQclear) \
-  F(PQgetCancel) F(PQcancel) F(PQfreeCancel) F(PQgetCopyData) F(PQfreemem)
+  F(PQgetCancel) F(PQcancel) F(PQfreeCancel) F(PQgetCopyData) F(PQfreemem) \
+  F(PQreset) F(PQsetErrorVerbosity)
 // clang-format on
 
 namespace spool {
@@ -59,8 +60,10 @@ class PostgresConnection {
   SPOOL_PQ(SPOOL_DATABASE_DECLARE)
   std::string user_;  ///< It is empty until the first login.
   PGconn* connection_ = nullptr;
+  bool needs_primary_ = false;  ///< connect() passes over the URL's hosts that cannot write.
 
  private:
+  [[nodiscard]] Result<void> repeat_first_login();
   [[nodiscard]] Unexpected cancel();
   [[nodiscard]] Result<Database::Rows> read_answers();
 
