@@ -239,6 +239,10 @@ class PostgresDatabase final : public Database, private PostgresConnection {
     (void)sync();
     if (in_transaction() && !query("rollback")) close();
   }
+  void disconnect() override {
+    needs_primary_ = !user_.empty();
+    close();
+  }
   std::string user() const override { return user_; }
 
  private:
