@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""--to-table over TCP with TLS and a password, through PgBouncer, and across a lost connection."""
+"""--to-table over TCP with TLS and a password, through PgBouncer, and across a server's passing errors."""
 
+import contextlib
 import os
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
@@ -11,7 +13,7 @@ import search_path  # noqa: F401
 from databases import on_postgres, own_postgres
 from harness import Server, equal, eventually, main
 from ports import free_ports
-from postgres import pgbouncer
+from postgres import pgbouncer, serving
 
 
 def feed(db, name, numbers):
@@ -77,6 +79,65 @@ def test_follower_reconnects(db):
         eventually(wanted, lambda wanted=wanted: db.sql("select count(*), count(distinct n) from t") == wanted)
         equal(db.sql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'spool'"), ["t"])
     Server.running[-1].kill()
+
+
+def await_rows(db, count):
+    eventually(f"{count} rows", lambda: db.sql("select count(*), count(distinct n) from t") == [f"{count}|{count}"])
+
+
+@contextlib.contextmanager
+def session(db, user, statements):
+    """Keeps a session open after its statements."""
+    with subprocess.Popen([*db.client(), "-U", user], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as psql:
+        print(f"{statements}; select 'ready';", file=psql.stdin, flush=True)
+        equal(psql.stdout.readline(), "ready\n")
+        yield
+
+
+@on_postgres
+def test_follower_waits_for_passing_errors(db):
+    db.sql("""create table t (n integer); create user app connection limit 1; grant all on t to app;
+              grant all on schema public to app""")
+    db.db = "postgresql://app@"
+    feed(db, "t", [1])
+    with session(db, "app", ""):
+        assert "too many connections" in db.load("t", status=None)
+        said = db.start(db.job("t") + " -f -v", "said")
+        eventually("a full server", lambda: "too many connections" in said.read_text())
+    await_rows(db, 1)
+
+    # A session keeps the settings of its start, so only a new one gets past a read-only one.
+    restart = "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'"
+    db.sql(f"alter user app set default_transaction_read_only = on; {restart}")
+    feed(db, "t", [2])
+    eventually("a read-only session", lambda: "read-only" in said.read_text())
+    db.sql("alter user app reset all; alter user app set statement_timeout = '1s'")
+    await_rows(db, 2)
+
+    with session(db, "spool", "begin; lock t in share mode"):
+        feed(db, "t", [3])
+        eventually("a timeout", lambda: "statement timeout" in said.read_text())
+    await_rows(db, 3)
+    Server.running[-1].kill()
+
+
+@on_postgres
+def test_follower_passes_over_a_standby(db):
+    db.sql("create table t (n integer)")
+    feed(db, "t", [1])
+    db.load("t")
+    home = Path(os.environ["PGHOST"])
+    as_owner = {"user": home.stat().st_uid, "cwd": home, "stderr": subprocess.DEVNULL}
+    subprocess.run(["pg_basebackup", "-RN", "-c", "fast", "-D", "standby"], check=True, **as_owner)
+    os.environ["PGPORT"] = "5433"
+    with serving(["postgres", "-F", "-D", "standby", "-h", "", "-k", home], signal.SIGINT, **as_owner):
+        os.environ["PGPORT"] = "5432"
+        db.db = f"'postgresql://?host={home},{home}&port=5433,5432'"
+        feed(db, "t", [2])
+        said = db.start(db.job("t") + " -f -v", "said")
+        await_rows(db, 2)
+        assert "read-only" in said.read_text(), said.read_text()
+        Server.running[-1].kill()
 
 
 if __name__ == "__main__":
