@@ -4,6 +4,7 @@
 
 import os
 import shutil
+import subprocess
 
 import search_path  # noqa: F401
 from databases import Database
@@ -110,6 +111,35 @@ def test_restored_log(root):
     equal((db.load("t"), rows(db)), ("", [1, 2, 3, 13, 14]))
 
 
+def test_input_is_loaded_again_after_a_restore(root):
+    """Only a target that would double the records says so. Its first hint and its last one store each once."""
+    db = Database(root)
+    db.sql("create table t (n integer); create table keyed (n integer primary key)")
+    table, files = db.job("t"), "consume t -g files --to-file out/n"
+    keyed = "consume t -g keyed --to-table keyed --db shop.db"
+    for number in 1, 2:
+        feed(db, number)
+        for job in table, keyed, files:
+            db(job)
+        if number == 1:
+            db("topics backup backup")
+    shutil.rmtree(db.folder / "log")
+    db("topics restore backup")
+    feed(db, 3, 2)
+    db(keyed, 4)
+    assert "twice" not in db.said, db.said
+    for job, execute in (table, db.sql), (files, lambda line: subprocess.run(["sh", "-c", line], check=True)):
+        db(job, 4)
+        error, first, *_, last = db.said.splitlines()
+        assert "twice" in error and first.startswith("hint: restore the target"), db.said
+        execute(first.split("run: ")[1])
+        db.said = last
+        db.follow_hint()
+        db(job)
+    equal(rows(db), [1, 2, 3])
+    equal([path.read_text().split() for path in db.folder.glob("out/n.*")], [['{"n":1}', '{"n":3}', '{"n":2}']])
+
+
 def test_broker_that_limits_metadata(root):
     for limit, wanted in (30, [1]), (10, []):
         db = Database(root, served=True, broker=["-c", f"offset.metadata.max.bytes={limit}"])
@@ -137,7 +167,7 @@ def test_saved_formats(root):
     db("consume t -g t --to-file out/%H.jsonl")
     equal({path.name: path.read_text() for path in work.parent.glob("*.jsonl")},
           {"12.21000101T000000.000Z.jsonl": '{"n":1}\n{"n":2}\n', "12.21000101T000000.001Z.jsonl": '{"n":3}\n'})
-    equal(os.listdir(work), ["state"])
+    equal(sorted(os.listdir(work)), ["lock", "state"])
 
 
 if __name__ == "__main__":
