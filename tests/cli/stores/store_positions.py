@@ -56,8 +56,8 @@ def test_resets(root):
         assert "group 't' has stored" in db.load("t", status=4, group="new")
 
         db.sql("drop table t; create table t (n integer)")
-        equal(db.load("t").count("was recreated"), 1)
-        db.follow_hint()
+        assert "was recreated" in db.load("t", status=4)
+        db("reset-offsets -g t -t t --to-earliest --execute")
         equal((db.load("t"), rows(db)), ("", [1, 2, 3]))
 
 
