@@ -33,7 +33,6 @@ constexpr std::int64_t kKillAfterMs = 1000;
 constexpr std::int64_t kLateOutputMs = 3000;
 constexpr int kEndPollMs = 20;
 constexpr std::size_t kErrorsKeptBytes = 2048;
-constexpr std::size_t kShellReportBytesMax = 8192;
 constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
 constexpr std::size_t kCaptureBlockBytes = std::size_t{64} << 10;
@@ -457,13 +456,15 @@ bool Command::awaits_late_output() {
 /// Replaces the shell's status by that of a failure in the prelude's report.
 void Command::apply_report() {
   if (!launcher_.shell_) return;
-  std::array<char, kShellReportBytesMax> text;  // NOLINT(*-member-init): pread() fills it
-  const ssize_t n = report_.get() < 0 ? 0 : ::pread(report_.get(), text.data(), text.size(), 0);
-  if (n <= 0 && *status_ == 0) return;
+  // Any line may be pardoned by a later one, so the whole report counts.
+  std::string text;
+  if (struct stat report{}; report_.get() >= 0 && ::fstat(report_.get(), &report) == 0)
+    text.resize(static_cast<std::size_t>(report.st_size));
+  if (text.empty() && *status_ == 0) return;
+  (void)!::pread(report_.get(), text.data(), text.size(), 0);  // Unread text counts as a failure.
   std::set<int> preferred = launcher_.options_.retry_on;
   preferred.insert({126, 127});  // A missing program makes its neighbours fail too.
-  launcher_.shell_->decide_status({text.data(), static_cast<std::size_t>(std::max<ssize_t>(n, 0))},
-                                  *status_, preferred, ending_);
+  launcher_.shell_->decide_status(text, *status_, preferred, ending_);
   status_ = ending_.status;
 }
 

@@ -80,7 +80,7 @@ Result<std::optional<PartitionOffsets>> ExternalOffsets::ask() {
     return parse_external_offsets(output.text());
   }
   const std::string why = "--offsets-from: " + describe_failure(end, options_, 0, false);
-  if (outcome != Outcome::kTryLater) return fail(program_failure(why));
+  if (outcome != Outcome::kTryLater) return fail(program_failure(why, end.hints));
   ++attempts_.waits;
   const std::int64_t delay_ms = attempts_.delay_ms(outcome, options_);
   reporter_.event(fmt::format("{}; retrying in {} ms", why, delay_ms));

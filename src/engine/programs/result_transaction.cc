@@ -55,14 +55,17 @@ Result<void> ResultTransaction::dead_letter(Failed failed) {
     return {};
   }
   const auto held = std::exchange(held_, {});
+  Hints hints{"fix the command or what made it fail, and run again",
+              "if those records are bad, run once without --max-failures"};
+  const Hints& of_shell = held.front().failure.end.hints;
+  hints.insert(hints.end(), of_shell.begin(), of_shell.end());
   return fail(program_failure(
       fmt::format("--max-failures: {} record{} in a row failed, and none of them is committed "
                   "or dead-lettered; the first is {}: {}",
                   failures_, failures_ == 1 ? "" : "s",
                   context_.place(held.front().at, held.front().record.offset),
                   held.front().failure.text),
-      {"fix the command or what made it fail, and run again",
-       "if those records are bad, run once without --max-failures"}));
+      std::move(hints)));
 }
 
 /// Handles a failure that --max-failures does not count, such as a record that --where cannot test.
@@ -124,7 +127,9 @@ Result<void> ResultTransaction::add_dead_letter(const Failed& failed) {
                                   .failure = failed.failure,
                                   .has_program = options_.has_command(),
                                   .group = options_.name ? options_.name : options_.peeked},
-                                 {Errc::kInvalid, 0, place.text() + ": " + failed.failure.text},
+                                 {.code = Errc::kInvalid,
+                                  .context = place.text() + ": " + failed.failure.text,
+                                  .hints = failed.failure.end.hints},
                                  [&](PartitionId partition, ProducerRecord& record) {
                                    record.origin = {failed.id, offset};
                                    return records.send(topic, partition, record);

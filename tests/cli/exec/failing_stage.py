@@ -75,7 +75,7 @@ def last_hint_allows_a_stage():
     run("seq 3 | tee in.txt | spool produce in")
     for job in "consume in -g g --exec", "produce out in.txt --resume job --exec", "consume in -g p --pipe":
         stopped = stops(f"spool {job} '(cat; exit 3) | tr 1 a'", status=1)
-        stopped.hint("was: tr 1 a")
+        stopped.hint("stopped at: tr 1 a")
         last = stopped.err.split("\nspool: ")[0].splitlines()[-1]
         assert "{ a || true; } | b" in last and "loses records" in last, stopped
         run(f"spool {job} '{{ (cat; exit 3) || true; }} | tr 1 a'")

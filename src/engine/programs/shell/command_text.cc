@@ -28,6 +28,12 @@ std::vector<std::string_view> shell_pieces(std::string_view text, std::string_vi
   return out;
 }
 
+std::string without_shell_blanks(std::string_view text) {
+  std::string out(text);
+  std::erase_if(out, [](char c) { return kShellBlanks.contains(c); });
+  return out;
+}
+
 std::string_view without_folder(std::string_view word) {
   return word.substr(word.rfind('/') + 1);
 }
@@ -86,8 +92,7 @@ std::vector<std::string> excused_last_stages(std::string_view command) {
   const std::vector<std::string_view> pieces = split(command, '|');
   for (std::size_t i = 1; i < pieces.size(); ++i) {
     if (pieces[i - 1].empty() || runs_search(pieces[i])) continue;
-    std::string stage(pieces[i]);
-    std::erase_if(stage, [](char c) { return kShellBlanks.find(c) != std::string_view::npos; });
+    std::string stage = without_shell_blanks(pieces[i]);
     const bool precedes_or = i + 2 < pieces.size() && pieces[i + 1].empty();
     const auto handler = shell_pieces(precedes_or ? pieces[i + 2] : "", kShellWordEnds);
     const bool is_excused = !handler.empty() && is_listed(handler.front(), "true :");
@@ -98,6 +103,12 @@ std::vector<std::string> excused_last_stages(std::string_view command) {
                                [&](const auto& other) { return other.starts_with(stage); });
   });
   return excused;
+}
+
+bool is_final_statement(std::string_view command, std::string_view statement) {
+  const std::string text = without_shell_blanks(command);
+  const std::string last = without_shell_blanks(statement);
+  return text.ends_with(last) && text.find(last) == text.size() - last.size();
 }
 
 std::string_view first_program(std::string_view command) {

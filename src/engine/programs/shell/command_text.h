@@ -23,6 +23,10 @@ inline constexpr std::string_view kSearchPrograms =
 /// a pipeline without `|| true`.
 [[nodiscard]] std::vector<std::string> excused_last_stages(std::string_view command);
 
+/// Returns whether `statement`, as bash prints it, comes only at the end of the command. Its
+/// failure is then the command's in any shell.
+[[nodiscard]] bool is_final_statement(std::string_view command, std::string_view statement);
+
 /// Returns the name of the first program, without its folder. `set`, `cd` and the like do not
 /// count.
 [[nodiscard]] std::string_view first_program(std::string_view command);

@@ -9,13 +9,17 @@
 # The settings, which shell_command.cc derives from the command, are these variables:
 #
 #   spool_report_fd     Each failure appends a line such as `3 0:gzip > t` to this descriptor,
-#                       with the status of each stage, and the last simple command.
+#                       with the status of each stage, and the statement.
 #   spool_is_filter     It is 1 for --pipe, which may end with a search that finds nothing.
-#   spool_reads_status  It is 1 if the command reads $?.
+#   spool_reads_status  It is 1 if the command has $? anywhere.
 #   spool_searches      The names of the searches: programs such as grep and diff, whose status 1
 #                       ("no match") is a result and not a failure.
 #   spool_wrapped       The command's words that name a search, or a program that may start one.
 #   spool_excused       The last stages of the pipelines that `|| true` follows, as in `|sort>t|`.
+#
+# A failure is pending if the command goes on after it, because its next command may read $?, or
+# its own ERR trap must run. The line then names the step, as in `3 0@71.4/:gzip > t`. A later line
+# `@71.4/` pardons the failures of that step and of its subshells, whose steps have longer names.
 #
 # The command shares this shell, so every global name begins with spool_.
 # shellcheck disable=SC2154  # spool assigns the settings
@@ -32,11 +36,71 @@ spool_no_match=
 spool_pardoned=
 # It is 1 while pipefail is on only for an excused pipeline.
 spool_in_excused=
+# The user's simple commands are counted as steps, and the last eight are kept for the report.
+spool_step=0
+spool_steps=('')
+# In a subshell: the names of the steps that have forked it and its parents, and the text of
+# the last one.
+spool_origin=
+spool_forked_by=
+# These are the stage statuses of a pending failure, its own status, and the name of its step.
+spool_pending=()
+spool_pending_status=
+spool_pending_step=
+# It is 1 after `set +e`.
+spool_is_lenient=
+# It is 1 while the command has an ERR trap of its own.
+spool_has_trap=
+# It is 1 while that trap runs in bash 4.4, which shows a trap's commands like any others.
+spool_in_trap=
 
-# Usage: spool_report STATUS...
+# Usage: spool_report SUFFIX STATUS...
 spool_report() {
-	local IFS=' '
-	printf '%s:%.200s\n' "$*" "${spool_last%%$'\n'*}" >&"$spool_report_fd"
+	local IFS=' ' statement=${spool_steps[spool_step % 8]} longer back
+	[[ $spool_last == '( '* ]] && statement=$spool_last
+	# A stage such as a loop is no step, so only the command's text shows which steps were stages.
+	for ((back = 1; back < $# - 1 && back < spool_step; back++)); do
+		longer="${spool_steps[(spool_step - back) % 8]-} | $statement"
+		[[ ${BASH_EXECUTION_STRING//[[:space:]]/} == *"${longer//[[:space:]]/}"* ]] || break
+		statement=$longer
+	done
+	printf '%s%s:%.200s\n' "${*:2}" "$1" "${statement%%$'\n'*}" >&"$spool_report_fd"
+}
+
+# Pardons the pending failure if the next command reads $? or PIPESTATUS, outside single quotes and
+# not after a backslash. Otherwise it ends the shell.
+spool_settle() {
+	local rest=$BASH_COMMAND in_quotes=0
+	while ((spool_reads_status)) && [[ $rest ]]; do
+		case $in_quotes$rest in
+		?\$\?* | ?\$\{\?* | ?PIPESTATUS*)
+			printf '@%s\n' "$spool_pending_step" >&"$spool_report_fd"
+			spool_pending_status=
+			return
+			;;
+		?\\*) rest=${rest:1} ;;
+		?\"*) in_quotes=$((!in_quotes)) ;;
+		0\'*\'*) rest=\'${rest#\'*\'} ;;
+		esac
+		rest=${rest:1}
+	done
+	spool_report '' "${spool_pending[@]}"
+	trap - DEBUG
+	exit "$spool_pending_status"
+}
+
+# Usage: spool_set_trap ARGUMENT...
+# Runs a `trap` of the command, and keeps the check in front of the ERR trap.
+spool_set_trap() {
+	local words
+	unset -f trap
+	trap "$@" || return
+	[[ ${*^^} == *ERR* ]] || return 0
+	eval "words=($(trap -p ERR))"
+	[[ ${words[2]-} == "$spool_check"* ]] && return 0
+	spool_has_trap=${words[2]:+1}
+	# shellcheck disable=SC2064  # both variables hold code
+	trap "$spool_check${words[2]:+; ${words[2]}$'\n'spool_in_trap=}" ERR
 }
 
 # Usage: spool_before_command STATUS... LAST_ARGUMENT
@@ -46,6 +110,7 @@ spool_report() {
 spool_before_command() {
 	# A new subshell has lost the traps for EXIT and URG.
 	if ((spool_shell != BASHPID)); then
+		spool_origin+=$spool_shell.$spool_step/ spool_forked_by=$spool_last
 		spool_parent=$spool_shell spool_shell=$BASHPID spool_first_function=${FUNCNAME[1]-}
 		trap : EXIT
 		trap spool_no_match=1 URG
@@ -57,7 +122,7 @@ spool_before_command() {
 		for spool_status in "${@:1:$#-2}"; do
 			# 141 is SIGPIPE, or a search without a match.
 			((spool_status == 0 || spool_status == 141)) && continue
-			spool_report "${@:1:$#-1}"
+			spool_report '' "${@:1:$#-1}"
 			# In a trap, BASH_COMMAND is still the last command. The user's EXIT trap must run.
 			[[ $BASH_COMMAND == "$spool_last" && $BASHPID == "$$" && ! ${FUNCNAME[1]-} ]] && break
 			trap - DEBUG
@@ -80,26 +145,47 @@ spool_before_command() {
 	"trap - "*EXIT* | "trap '' "*EXIT*) trap : EXIT ;;
 	esac
 
-	# The first two branches skip the commands of traps, which only bash 4.4 shows.
 	case ${FUNCNAME[1]-}:$BASH_COMMAND in
+	# These branches skip the commands of traps, which only bash 4.4 shows, and spool_set_trap.
 	"${FUNCNAME[1]-}:$spool_last") ;;
-	spool_on_failure:* | spool_report:* | *\$spool_*) ;;
-	"${FUNCNAME[1]-}:set +e"* | "${FUNCNAME[1]-}:set +o errexit"*) trap '' ERR ;;
-	*) spool_last=$BASH_COMMAND spool_no_match= ;;
+	spool_on_failure:* | spool_report:* | *\$spool_* | spool_set_trap:* | trap:*) ;;
+	# The prelude's searches are no steps. Nor is a subshell, which bash shows once it has ended.
+	spool_run_search:* | *:"spool_run_search "* | "${FUNCNAME[1]-}:( "* | *:"$spool_forked_by")
+		spool_last=$BASH_COMMAND spool_no_match=
+		;;
+	*)
+		[[ $spool_pending_status && ! $spool_in_trap ]] && spool_settle
+		spool_last=$BASH_COMMAND spool_no_match='' spool_steps[++spool_step % 8]=$BASH_COMMAND
+		case $BASH_COMMAND in
+		'set +e'* | 'set +o errexit'*) spool_is_lenient=1 ;;
+		# A function would set off a RETURN trap, and POSIX mode allows none of this name.
+		'trap '*) [[ $BASH_COMMAND == *RETURN* || -o posix ]] || eval 'trap() { spool_set_trap "$@"; }' ;;
+		esac
+		;;
 	esac
 }
 
 # Usage: spool_on_failure STATUS STAGE_STATUS...
-# Ends the shell after a failed statement. A search without a match goes on, unless the command has
-# `set -e`. So does SIGPIPE in a subshell, since a later stage has then read all that it wants.
+# Ends the shell after a failed statement, or makes the failure pending. A search without a match
+# goes on, unless the command has `set -e`. So does SIGPIPE in a subshell, since a later stage has
+# then read all that it wants. It returns STATUS, for the command's own ERR trap.
 spool_on_failure() {
-	if [[ $1 == 1 && $spool_no_match && ! -o errexit ]]; then
+	if [[ $spool_is_lenient ]]; then
+		:
+	elif [[ $1 == 1 && $spool_no_match && ! -o errexit ]]; then
 		spool_pardoned=$spool_last
 	elif (($1 != 141 || BASHPID == $$)); then
 		# The statuses of the stages are stale if no pipeline has run, as after `{ a; } >missing/f`.
-		if [[ ${!#} == "$1" || -o pipefail ]]; then spool_report "${@:2}"; else spool_report "$1"; fi
-		exit "$1"
+		if [[ ${!#} == "$1" || -o pipefail ]]; then spool_pending=("${@:2}"); else spool_pending=("$1"); fi
+		if ((!spool_reads_status)) && [[ ! $spool_has_trap ]]; then
+			spool_report '' "${spool_pending[@]}"
+			exit "$1"
+		fi
+		((BASH_VERSINFO[0] < 5)) && spool_in_trap=$spool_has_trap
+		spool_pending_status=$1 spool_pending_step=$spool_origin$spool_shell.$spool_step/
+		spool_report "@$spool_pending_step" "${spool_pending[@]}"
 	fi
+	return "$1"
 }
 
 # Usage: spool_run_search PROGRAM ARGUMENT...
@@ -147,13 +233,12 @@ trap : RETURN
 # statement was a search without a match.
 trap '[[ $?.$spool_is_filter.$spool_no_match.$spool_pardoned != 1.1.1."$spool_last" ]] || exit 0' EXIT
 
-# ERR runs after a failed statement that no if, while, !, && or || tests. A command that reads $?
-# judges its own statements.
-if ((spool_reads_status)); then
-	trap '' ERR
-else
-	trap 'spool_on_failure $? "${PIPESTATUS[@]}"' ERR
-fi
+# ERR runs after a failed statement that no if, while, !, && or || tests. The && keeps `set -e` from
+# ending the shell before the command's own trap.
+# shellcheck disable=SC2016  # the trap expands them
+spool_check='spool_on_failure $? "${PIPESTATUS[@]}" && :'
+# shellcheck disable=SC2064  # the variable holds code
+trap "$spool_check" ERR
 
 # DEBUG runs before each simple command and each trap. The redirection hides it from `set -x`.
 trap '{ spool_before_command "${PIPESTATUS[@]}" "$_"; } 2>/dev/null' DEBUG

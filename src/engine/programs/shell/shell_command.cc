@@ -21,34 +21,49 @@ constexpr int kBrokenPipeStatus = status::kSignal + SIGPIPE;
 /// This is spool's own last command before the user's, and removes the prelude from the arguments.
 constexpr std::string_view kShiftCommand = "shift";
 
+/// A line of the report, which prelude.sh describes.
+struct ReportedFailure {
+  std::string_view statuses;
+  std::string_view step;  ///< It is empty unless the failure was pending.
+  std::string_view statement;
+};
+
 /// A failed stage in the report. A statement without a pipe is stage 1 of 1.
 struct FailedStage {
   int status = 0;
   std::size_t number = 1;
   std::size_t of = 1;
-  std::string_view last_command;
+  std::string_view statement;
 };
 
-std::vector<FailedStage> failed_stages_in(std::string_view report) {
+/// Returns the failures of a report that no later line pardons.
+std::vector<ReportedFailure> unpardoned_failures(std::string_view report) {
+  std::vector<ReportedFailure> out;
+  while (!report.empty()) {
+    std::string_view line = take_field(report, '\n');
+    std::string_view step = take_field(line, ':');
+    const std::string_view statuses = take_field(step, '@');
+    if (statuses.empty() && !step.empty()) {
+      std::erase_if(out, [&](const ReportedFailure& f) { return f.step.starts_with(step); });
+    } else {
+      out.push_back({statuses, step, line});
+    }
+  }
+  return out;
+}
+
+std::vector<FailedStage> failed_stages_in(const std::vector<ReportedFailure>& failures) {
   std::vector<FailedStage> out;
-  // A long report is read only in part, so its last line may be incomplete.
-  for (std::string_view lines = report.substr(0, report.rfind('\n') + 1); !lines.empty();) {
-    std::string_view line = take_field(lines, '\n');
-    const auto statuses = split(take_field(line, ':'), ' ');
+  for (const ReportedFailure& failure : failures) {
+    const auto statuses = split(failure.statuses, ' ');
     for (std::size_t i = 0; i < statuses.size(); ++i)
       if (int code = 0; number(statuses[i], code) && code != 0)
-        out.push_back({code, i + 1, statuses.size(), line});
+        out.push_back({code, i + 1, statuses.size(), failure.statement});
   }
   // SIGPIPE is the reason for a report only if nothing else is, as with pipefail.
   const auto is_sigpipe = [](const FailedStage& s) { return s.status == kBrokenPipeStatus; };
   if (!std::ranges::all_of(out, is_sigpipe)) std::erase_if(out, is_sigpipe);
   return out;
-}
-
-/// Returns whether a command in the report is spool's own. The prelude's searches end with
-/// `return`.
-bool is_prelude_command(std::string_view command) {
-  return command == kShiftCommand || command.starts_with("return ");
 }
 
 /// Returns whether the text has a $? that no backslash escapes.
@@ -93,13 +108,10 @@ std::vector<std::string> ShellCommand::words(std::string_view setup) const {
 
 void ShellCommand::decide_status(std::string_view report, int shell_status,
                                  const std::set<int>& preferred, CommandEnd& end) const {
-  const std::vector<FailedStage> failures = failed_stages_in(report);
-  auto chosen =
-      std::ranges::find_if(failures, [&](const auto& f) { return preferred.contains(f.status); });
-  if (chosen == failures.end()) chosen = failures.begin();
-  end.status = failures.empty() ? shell_status : chosen->status;
-  if (end.status == 0 && !report.empty()) end.status = status::kFailure;
+  const std::vector<ReportedFailure> reported = unpardoned_failures(report);
+  const std::vector<FailedStage> failures = failed_stages_in(reported);
   if (failures.empty()) {
+    end.status = shell_status == 0 && !reported.empty() ? status::kFailure : shell_status;
     const std::string_view last = std::string_view(text_).substr(text_.find_last_of("|&;\n") + 1);
     end.found_no_match = end.status == 1 && runs_search(last);
     if (end.found_no_match)
@@ -107,18 +119,27 @@ void ShellCommand::decide_status(std::string_view report, int shell_status,
           "if no match or a difference is no failure, write that stage as '{ grep ...; true; }'");
     return;
   }
+  auto chosen =
+      std::ranges::find_if(failures, [&](const auto& f) { return preferred.contains(f.status); });
+  if (chosen == failures.end()) chosen = failures.begin();
+  // Unless a check has stopped the command, its own trap may choose the status, as by `exit 75`.
+  const bool is_own_status =
+      shell_status != 0 && !preferred.contains(chosen->status) &&
+      std::ranges::none_of(reported, [](const auto& f) { return f.step.empty(); });
+  end.status = is_own_status ? shell_status : chosen->status;
   // A failure within a stage is reported first, and then again by the shell of its pipeline.
   const auto stage = std::ranges::find_if(
       failures, [&](const auto& f) { return f.status == end.status && f.of > 1; });
   if (stage != failures.end()) end.stage = fmt::format("stage {} of {}", stage->number, stage->of);
   // The command may have secrets. A hint is shown, but never stored in spool-status.
-  const auto quoted = std::ranges::find_if(failures, [&](const auto& f) {
-    return f.status == end.status && !is_prelude_command(f.last_command);
-  });
-  if (quoted != failures.end())
-    end.hints.push_back(fmt::format("the last command to start was: {}", quoted->last_command));
-  if (std::ranges::any_of(failures, [](const auto& f) { return f.number < f.of; }))
+  const std::string_view statement = chosen->statement == kShiftCommand ? "" : chosen->statement;
+  if (!statement.empty())
+    end.hints.push_back(fmt::format("the command was stopped at: {}", statement));
+  if (std::ranges::any_of(failures, [](const auto& f) { return f.number < f.of; })) {
     end.hints.emplace_back(kAllowStageHint);
+  } else if (!is_final_statement(text_, statement)) {
+    end.hints.emplace_back("only if that failure is harmless, allow it as in 'a || true'");
+  }
 }
 
 bool has_bash() {

@@ -31,16 +31,29 @@ TEST(ShellCommand, ChoosesAmongSeveralFailures) {
   EXPECT_EQ(shell_run_ending("unreadable", 0).status, 1);
 }
 
-TEST(ShellCommand, OffersToAllowOnlyAStageThatAnotherFollows) {
-  EXPECT_EQ(shell_run_ending("0 3 0:c\n", 3).hints.back(), kAllowStageHint);
-  EXPECT_EQ(shell_run_ending("0 0 3:c: d\n", 3).hints,
-            Hints{"the last command to start was: c: d"});
+TEST(ShellCommand, APardonCoversAStepAndItsSubshells) {
+  EXPECT_EQ(shell_run_ending("3@7.1/8.2/:a\n3@7.1/:v=$(a)\n@7.1/\n", 0).status, 0);
+  EXPECT_EQ(shell_run_ending("3@7.12/:a\n4@7.1/:b\n@7.1/\n", 0).status, 3);
+  EXPECT_EQ(shell_run_ending("3@7.1/8.2/:a\n3:a\n@7.1/\n", 0).status, 3);
 }
 
-TEST(ShellCommand, DoesNotQuoteThePrelude) {
-  EXPECT_EQ(shell_run_ending("2:return \"$status\"\n", 2).hints, Hints());
-  EXPECT_EQ(shell_run_ending("2:return \"$status\"\n2 0:cat\n", 2).hints.front(),
-            "the last command to start was: cat");
+TEST(ShellCommand, ATrapChoosesTheStatusUnlessACheckHasStoppedTheCommand) {
+  EXPECT_EQ(shell_run_ending("3@7.1/:a\n", 65).status, 65);
+  EXPECT_EQ(shell_run_ending("3@7.1/:a\n", 0).status, 3);
+  EXPECT_EQ(shell_run_ending("75@7.1/:a\n", 1).status, 75);
+  EXPECT_EQ(shell_run_ending("3@7.1/:a\n3:a\n", 65).status, 3);
+}
+
+TEST(ShellCommand, OffersToAllowAnyFailureButThatOfTheEnd) {
+  EXPECT_EQ(shell_run_ending("0 3 0:c\n", 3).hints.back(), kAllowStageHint);
+  EXPECT_TRUE(shell_run_ending("3:a: d\n", 3).hints.back().contains("'a || true'"));
+  EXPECT_EQ(shell_run_ending("0 0 3:a | b | c\n", 3).hints,
+            Hints{"the command was stopped at: a | b | c"});
+}
+
+TEST(ShellCommand, DoesNotQuoteItsOwnCommand) {
+  for (const std::string& hint : shell_run_ending("2:shift\n", 2).hints)
+    EXPECT_FALSE(hint.contains("shift"));
 }
 
 TEST(CommandText, FindsTheWordsOfSearches) {
