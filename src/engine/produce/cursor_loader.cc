@@ -57,17 +57,40 @@ Result<bool> CursorLoader::parse_records(std::string_view text, bool eof, ParseP
   return true;
 }
 
+FramingOptions CursorLoader::page_framing() {
+  FramingOptions framing = options_.framing;
+  framing.csv = framer_.csv();
+  return framing;
+}
+
 void CursorLoader::begin_output() {
   begin_input({}, {});
   decoder_ = TextDecoder(options_.decoding(framer_));
   target_.numbers->select(0);
   if (program_ != nullptr) program_->refetched().begin(command_.current().state().results);
   if (!options_.cursor->paged) return;
-  FramingOptions framing = options_.framing;
-  framing.csv = framer_.csv();
-  page_.emplace(std::move(framing), command_.current());
+  page_.emplace(page_framing(), command_.current());
   entries_ = 0;
   met_entry_ = false;
+}
+
+Result<CursorRun> CursorLoader::measure(Process& command, const CursorRun& start,
+                                        const std::function<bool(const CursorRun&)>& is_enough) {
+  PageCutter page(page_framing(), start);
+  TextDecoder decoder(options_.decoding(framer_));
+  Buffer text;
+  command.rewind();
+  // At the end, and after an error, the cutter either cuts the page or releases all of it.
+  while (!page.is_cut() && page.released() != INT64_MAX && !is_enough(page.run())) {
+    const std::size_t old = text.size();
+    TRY_ASSIGN(const std::size_t got, command.read(text));
+    if (!decoder.convert(text, old, got == 0)) break;
+    text.make_room(JsonRecordParser::kPadding);
+    page.read_ahead(text.text(), got == 0);
+    text.consume_front(page.read_bytes());
+    page.on_parsed(page.read_bytes());
+  }
+  return page.run();
 }
 
 Result<void> CursorLoader::parse_output(Buffer& text, std::size_t old, bool eof) {
@@ -108,7 +131,8 @@ Result<void> CursorLoader::run() {
   return command_.load({target_.producer(), waiter_.downstream(), options_.framing,
                         std::bind_front(&CursorLoader::begin_output, this),
                         std::bind_front(&CursorLoader::parse_output, this),
-                        std::bind_front(&CursorLoader::collect_results, this), goes_on});
+                        std::bind_front(&CursorLoader::collect_results, this), goes_on,
+                        std::bind_front(&CursorLoader::measure, this)});
 }
 
 }  // namespace spool

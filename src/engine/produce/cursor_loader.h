@@ -37,7 +37,11 @@ class CursorLoader final : public RecordLoader {
   void on_selected() override;
   /// With --paged, stops after the entries that the PageCutter has released.
   Result<bool> parse_records(std::string_view text, bool eof, ParseProgress& progress) override;
+  [[nodiscard]] FramingOptions page_framing();
   void begin_output();
+  /// Implements CursorCommand::Sink::measure.
+  [[nodiscard]] Result<CursorRun> measure(Process& command, const CursorRun& start,
+                                          const std::function<bool(const CursorRun&)>& is_enough);
   [[nodiscard]] Result<void> collect_results();
   /// Parses and removes the complete records in `text`. The bytes from index `old` on are new, and
   /// are first converted to UTF-8. `eof` says that the run's output ends here.

@@ -174,13 +174,17 @@ bool CursorRun::goes_back(bool is_number) {
   return (is_number || has_cells_) && is_lower_number(next_value_, current_.value);
 }
 
+/// `leading_time_` must be that of `value`.
+bool CursorRun::is_token(const std::string& value) const {
+  return !leading_time_ && value.find_first_not_of("0123456789.-") != std::string::npos;
+}
+
 /// Remembers the first fall of a text value, for a warning. Text may have an order of its own, so a
 /// fall is no reason to refuse the run.
 void CursorRun::check_for_fall() {
   const auto before =
       std::exchange(leading_time_, time_ ? time_ : leading_time_of(next_value_, civil_));
-  if (!leading_time_ && next_value_.find_first_not_of("0123456789.-") != std::string::npos)
-    has_tokens_ = true;
+  if (is_token(next_value_)) has_tokens_ = true;
   if (records_with_value_ == 1 || has_tokens_ || !fall_.empty()) return;
   if (leading_time_ ? leading_time_ < before : is_lower_number(next_value_, current_.value))
     fall_ = fmt::format("from {} to {}", in_quotes(current_.value), in_quotes(next_value_));
@@ -337,11 +341,12 @@ Result<bool> CursorRun::admit(std::string_view json, std::optional<Error>& bad) 
     if (auto page = WrappedPage::find(json, next_value_, query_, *program_))
       return admit_page(json, std::move(*page), **is_number);
   const bool stays = next_value_ == current_.value;
-  const bool is_tie = stays && (!current_.ties || !current_.ties->empty());
+  // A record that only has the saved value is no proof of ties: a last page may repeat its token.
+  const bool is_tie = stays && records_with_value_ > 0;
   const bool follows_move = has_moved();
   TRY(take_value(**is_number, stays, 1));
   TRY_ASSIGN(const bool is_new, admit_text(json, /*has_value=*/true, follows_move));
-  shares_value_ = shares_value_ || (is_new && is_tie);
+  shares_value_ = shares_value_ || (is_tie && new_records_ > 0);
   return is_new;
 }
 
@@ -365,11 +370,36 @@ Result<void> CursorRun::check(bool has_ended) const {
                  {"make the command print it; where a record has no value, it can be null"});
 }
 
-Result<void> CursorRun::check_page(bool accepts, const Reporter& reporter) {
-  const bool has_one_value = !is_cut_ && !has_several_values();
-  const bool is_full =
-      records_with_value_ >= kStalledPageMin && records_with_value_ == saved_.longest;
-  if (!has_one_value || !is_full || (current_.accepts_tied_page && new_records_ == 0)) return {};
+bool CursorRun::is_tied_page() const {
+  return !is_cut_ && !has_several_values() && (!current_.accepts_tied_page || new_records_ > 0);
+}
+
+bool CursorRun::is_as_long_as_longest() const {
+  return records_with_value_ >= kStalledPageMin && records_with_value_ == saved_.longest;
+}
+
+bool CursorRun::needs_probe() const {
+  // A token names a page, so a command may well print it in each record.
+  const bool has_page_tokens = saved_.longest == 0 && is_token(current_.value);
+  return is_tied_page() && records_with_value_ > 1 && records_with_value_ >= saved_.longest &&
+         !is_as_long_as_longest() && !has_page_tokens;
+}
+
+Result<void> CursorRun::check_page(bool accepts, PageProbe& probe, const Reporter& reporter) {
+  if (needs_probe()) {
+    if (probe.records > records_with_value_) return {};
+    if (probe.records < records_with_value_ || !probe.has_several_values) {
+      if (records_with_value_ >= kStalledPageMin && !std::exchange(probe.has_warned, true))
+        reporter.warning(
+            fmt::format("--cursor-from {}: all {} records of a page are at {}; if that "
+                        "is a full page, others with that value may be missed",
+                        saved_.path, records_with_value_, in_quotes(current_.value)),
+            {"make the pages larger", kUniqueHint});
+      return {};
+    }
+  } else if (!is_tied_page() || !is_as_long_as_longest()) {
+    return {};
+  }
   const std::string what = fmt::format(
       "all {} records of a full page are at {}, so others with that value may be missed",
       records_with_value_, in_quotes(current_.value));
@@ -381,7 +411,7 @@ Result<void> CursorRun::check_page(bool accepts, const Reporter& reporter) {
   return {};
 }
 
-void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged, bool follows_cut) {
+void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool follows_cut) {
   using Kind = SavedFact::Kind;
   if (!job_had_ties_) job_had_ties_ = file.remembers({Kind::kCursorTies});
   if (shares_value_) file.remember({Kind::kCursorTies});
@@ -400,8 +430,7 @@ void CursorRun::warn_before_commit(ResumeFile& file, bool has_ended, bool paged,
             saved_.path, in_quotes(saved_.value)),
         {kUnreadableHint});
   const bool may_be_full_page =
-      records_with_value_ >= kStalledPageMin &&
-      (records_with_value_ == saved_.longest || (paged && saved_.longest == 0));
+      is_as_long_as_longest() || (saved_.accepts_tied_page && records_with_value_ > 1);
   if (has_ended && new_records_ == 0 && may_be_full_page)
     file.reporter().warning(fmt::format("--cursor-from {}: all {} records are known and at {}; if "
                                         "that is a full page, the job cannot get past it",

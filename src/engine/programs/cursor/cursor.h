@@ -48,6 +48,17 @@ struct SavedCursor {
   [[nodiscard]] InputProgress::Notes notes() const;
 };
 
+/// Holds the result of a probe, which is a run of the command with an empty cursor whose output is
+/// only counted. It shows whether a page of one value may be full.
+struct PageProbe {
+  std::string page_value = {};    ///< This and the next field identify the page in doubt.
+  std::int64_t page_records = 0;  ///< Like `records`, it counts those with a value.
+  /// Counting ends soon after `page_records`. It is 0 if the command has failed.
+  std::int64_t records = 0;
+  bool has_several_values = false;
+  bool has_warned = false;
+};
+
 /// Follows the output of one run, from the saved cursor on. Call admit() for each record. Around
 /// each commit, call check(), warn_before_commit() and warn_after_commit(). Every error is
 /// Errc::kInvalid, and means that the run's uncommitted records must be discarded. It is not
@@ -102,17 +113,21 @@ class CursorRun {
   [[nodiscard]] Result<void> check(bool has_ended) const;
   /// For a whole page of --paged: fails if it seems full and has only one value, since the command
   /// can then neither reach the other records of that value, nor get past it without skipping them.
-  /// With `accepts`, it warns instead.
-  [[nodiscard]] Result<void> check_page(bool accepts, const Reporter& reporter);
+  /// With `accepts`, it warns instead. If needs_probe(), `probe` decides whether the page is full,
+  /// and a probe that proves nothing gives one warning.
+  [[nodiscard]] Result<void> check_page(bool accepts, PageProbe& probe, const Reporter& reporter);
+  /// For a whole page of --paged: returns whether it has several records of one value, and only a
+  /// probe can tell if it is full.
+  [[nodiscard]] bool needs_probe() const;
   /// Warns if:
   /// - records share values, but the command did not print the saved ties again, so it may skip
   ///   records (the resume `file` remembers this warning, so that a job gets it once);
   /// - all records of the run were bad; or
   /// - the run seems to be a full page of saved ties, which the job cannot get past.
   ///
-  /// The last two need `has_ended`, which is as in check(). `paged` says that --paged is given, and
-  /// `follows_cut` that the previous page was cut, so that all ties of its cursor are stored.
-  void warn_before_commit(ResumeFile& file, bool has_ended, bool paged, bool follows_cut);
+  /// The last two need `has_ended`, which is as in check(). `follows_cut` says that the previous
+  /// page was cut, so that all ties of its cursor are stored.
+  void warn_before_commit(ResumeFile& file, bool has_ended, bool follows_cut);
   /// Says which warnings of warn_after_commit() were given, so that a command gives each once.
   struct Warned {
     bool of_fall = false;
@@ -124,6 +139,9 @@ class CursorRun {
   /// Returns the cursor to save, which covers all admitted records.
   [[nodiscard]] const SavedCursor& state() const { return current_; }
   [[nodiscard]] bool has_moved() const { return moves_ > 0; }
+  [[nodiscard]] bool has_several_values() const {
+    return has_mixed_page_ || moves_ > (repeats_value_ ? 0 : 1);
+  }
   [[nodiscard]] bool is_cut() const { return is_cut_ || has_cut_page_; }
   [[nodiscard]] std::int64_t new_values() const { return moves_; }
   [[nodiscard]] std::int64_t records_with_value() const { return records_with_value_; }
@@ -138,9 +156,11 @@ class CursorRun {
   [[nodiscard]] Result<void> take_value(bool is_number, bool has_saved_value, std::int64_t records);
   void add_tie(std::uint64_t hash);
   [[nodiscard]] Unexpected too_many_ties(Hints hints) const;
-  [[nodiscard]] bool has_several_values() const {
-    return has_mixed_page_ || moves_ > (repeats_value_ ? 0 : 1);
-  }
+  /// Returns whether all records have one value, and --skip-doubtful has not accepted them yet.
+  [[nodiscard]] bool is_tied_page() const;
+  [[nodiscard]] bool is_as_long_as_longest() const;
+  /// Returns whether the cursor is neither a number nor a time, and so has no order.
+  [[nodiscard]] bool is_token(const std::string& value) const;
   [[nodiscard]] bool goes_back(bool is_number);
   void check_for_fall();
   [[nodiscard]] Result<void> advance(bool is_number);
@@ -172,7 +192,7 @@ class CursorRun {
   bool is_cut_ = false;
   bool has_field_ = false;      ///< A record had the field, even if it was null.
   bool repeats_value_ = false;  ///< The run's first value was the saved one.
-  bool shares_value_ = false;   ///< A new record had the value of an earlier record.
+  bool shares_value_ = false;   ///< Two records of this run had one value, and one was new.
   /// A record passed the filters before the run's first value came.
   bool selected_valueless_ = false;
   /// The resume file knew of shared values before this run; it is read at the first commit.

@@ -43,28 +43,76 @@ Result<void> CursorCommand::save_first_checkpoint(Downstream& downstream) {
   return downstream.checkpoint(file.input(), Producer::Save::kNow);
 }
 
+CursorRun CursorCommand::run_from(SavedCursor saved) const {
+  return {std::move(saved), *options_.query, options_.has_cells,
+          options_.jq ? &*options_.jq : nullptr};
+}
+
+/// Sets `process_`.
+Result<void> CursorCommand::start_process(const Sink& sink, Process::Output output,
+                                          std::string_view cursor) {
+  auto process = launcher_.make();
+  process->line_limit = line_limit_of(sink.framing);
+  active_ms_ = steady_ms();
+  TRY(process->start(
+      output, {.attempt = attempts_.failures + 1, .waits = attempts_.waits, .cursor = cursor}));
+  process->widen_pipes();
+  process_ = std::move(process);
+  return {};
+}
+
 Result<void> CursorCommand::start_run(const Sink& sink) {
   const ResumeFile& file = *sink.producer.resume_file();
   TRY_ASSIGN(SavedCursor saved, SavedCursor::of(file));
   if (run_ && committed_ > 0) follows_cut_ = run_->is_cut();
-  run_.emplace(std::move(saved), *options_.query, options_.has_cells,
-               options_.jq ? &*options_.jq : nullptr);
+  has_cursor_ = !saved.value.empty();
+  run_.emplace(run_from(std::move(saved)));
   run_->cuts_pages = options_.paged;
   committed_ = 0;
   text_.clear();
   if (process_ && started_at_ == file.input().notes) return {};
   started_at_ = file.input().notes;
-  auto process = launcher_.make();
-  process->line_limit = line_limit_of(sink.framing);
-  active_ms_ = steady_ms();
-  TRY(process->start(
-      options_.program.streams() ? Process::Output::kPipe : Process::Output::kCaptured,
-      {.attempt = attempts_.failures + 1,
-       .waits = attempts_.waits,
-       .cursor = run_->state().value}));
-  process->widen_pipes();
-  process_ = std::move(process);
-  return {};
+  return start_process(
+      sink, options_.program.streams() ? Process::Output::kPipe : Process::Output::kCaptured,
+      run_->state().value);
+}
+
+/// Makes `probe_` fit the page, if that needs a probe. Returns false if the load must stop.
+Result<bool> CursorCommand::probe_if_needed(const Sink& sink, const CursorRun& page) {
+  PageProbe probe{page.state().value, page.records_with_value()};
+  const bool is_same_page =
+      probe_.page_value == probe.page_value && probe_.page_records == probe.page_records;
+  if (!page.needs_probe() || is_same_page || probe_.records > probe.page_records) return true;
+  // Without a cursor, a probe would print the page itself.
+  if (has_cursor_) {
+    auto page_process = std::move(process_);
+    const auto goes_on = run_probe(sink, probe);
+    if (process_) end_process();
+    process_ = std::move(page_process);
+    if (goes_on != true) return goes_on;
+  }
+  probe_ = std::move(probe);
+  return true;
+}
+
+/// Runs the command as `process_`, and counts its records. Returns false if the load must stop.
+Result<bool> CursorCommand::run_probe(const Sink& sink, PageProbe& probe) {
+  engine_.reporter.detail("running the command with an empty cursor, to measure a page");
+  TRY(start_process(sink, Process::Output::kCaptured, ""));
+  while (!process_->poll()) {
+    enforce_timeout();
+    if (!wait(sink.downstream, kCommandPollMs)) return false;
+  }
+  if (stopping()) return false;
+  // A command may need a cursor, so its failure only leaves the doubt.
+  if (process_->poll()->status != 0 || !process_->capture_status()) return true;
+  const auto is_longer = [&](const CursorRun& run) {
+    return run.records_with_value() > probe.page_records;
+  };
+  TRY_ASSIGN(const CursorRun run, sink.measure(*process_, run_from({}), is_longer));
+  probe.records = run.records_with_value();
+  probe.has_several_values = run.has_several_values();
+  return true;
 }
 
 /// Waits up to `ms`, or until the command prints or ends. Returns false if the load must stop.
@@ -100,9 +148,12 @@ Result<bool> CursorCommand::commit(const Sink& sink, bool has_ended) {
   ResumeFile& file = *sink.producer.resume_file();
   TRY(run_->check(has_ended));
   const bool had_accepted = run_->state().accepts_tied_page;
-  if (has_ended && options_.paged)
-    TRY(run_->check_page(file.options.skip_doubtful && !has_caught_up_, engine_.reporter));
-  run_->warn_before_commit(file, has_ended, options_.paged, follows_cut_);
+  if (has_ended && options_.paged) {
+    TRY_ASSIGN(const bool goes_on, probe_if_needed(sink, *run_));
+    if (!goes_on) return false;
+    TRY(run_->check_page(file.options.skip_doubtful && !has_caught_up_, probe_, engine_.reporter));
+  }
+  run_->warn_before_commit(file, has_ended, follows_cut_);
   if (run_->new_records() > committed_ || run_->state().accepts_tied_page != had_accepted) {
     TRY(sink.collect_results());
     file.input().notes = run_->state().notes();
@@ -132,6 +183,13 @@ Result<CursorCommand::Ending> CursorCommand::store_whole(const Sink& sink) {
                     .with_hint(std::string(sink.framing.bad_hint)));
   }
   if (process_->poll()->status != 0) return Ending::kFailed;
+  if (options_.paged) {
+    // Probing before the first record is sent keeps a slow command out of the transaction.
+    TRY_ASSIGN(const CursorRun page,
+               sink.measure(*process_, *run_, &CursorRun::has_several_values));
+    TRY_ASSIGN(const bool goes_on, probe_if_needed(sink, page));
+    if (!goes_on) return Ending::kStopped;
+  }
   process_->rewind();
   for (bool eof = false; !eof;) {
     // A command may succeed although a signal has cut its output short.

@@ -10,6 +10,9 @@
 /// Without --stream, the output is held until the command has succeeded, and is then stored in one
 /// transaction. A slow or failing command therefore keeps no transaction open. With --stream,
 /// records are committed as they come.
+///
+/// With --paged, a page of one value may be only a part of that value's records. The command is
+/// then run once more as a probe; see PageProbe.
 
 #include <functional>
 #include <memory>
@@ -68,6 +71,11 @@ class CursorCommand {
     /// This is called after each commit, and after a run without new records. False ends the
     /// attempt.
     std::function<bool()> goes_on;
+    /// Admits the records of a finished command to a copy of a run, and returns that. It sends and
+    /// reports nothing, and stops reading once `is_enough` is true.
+    std::function<Result<CursorRun>(Process&, const CursorRun&,
+                                    const std::function<bool(const CursorRun&)>& is_enough)>
+        measure;
   };
   /// Runs the command until the job is done, a signal comes, --timeout passes or the Downstream
   /// fails. Discards what is not committed by then.
@@ -87,7 +95,12 @@ class CursorCommand {
 
   [[nodiscard]] Result<void> save_first_checkpoint(Downstream& downstream);
   [[nodiscard]] Result<void> repeat(const Sink& sink);
+  [[nodiscard]] CursorRun run_from(SavedCursor saved) const;
+  [[nodiscard]] Result<void> start_process(const Sink& sink, Process::Output output,
+                                           std::string_view cursor);
   [[nodiscard]] Result<void> start_run(const Sink& sink);
+  [[nodiscard]] Result<bool> probe_if_needed(const Sink& sink, const CursorRun& page);
+  [[nodiscard]] Result<bool> run_probe(const Sink& sink, PageProbe& probe);
   [[nodiscard]] Result<std::int64_t> plan_retry(CommandEnd end, Backoff& backoff);
   [[nodiscard]] Result<Ending> store_whole(const Sink& sink);
   [[nodiscard]] Result<Ending> store_stream(const Sink& sink);
@@ -108,6 +121,8 @@ class CursorCommand {
   RetryWatch retries_{engine_.reporter};
   CursorRun::Warned warned_;
   std::optional<CursorRun> run_;
+  PageProbe probe_;             ///< This is the last one.
+  bool has_cursor_ = false;     ///< The present run was started with a cursor that is not empty.
   std::int64_t committed_ = 0;  ///< The number of the run's new records that are committed.
   Buffer text_;                 ///< The output that is not parsed yet.
   std::int64_t last_new_record_ms_ = steady_ms();  ///< --timeout counts from here.

@@ -26,6 +26,8 @@ class PageCutter {
   void read_ahead(std::string_view text, bool eof);
   /// Notes that the loader has removed so many bytes from the front of its text.
   void on_parsed(std::size_t bytes) { read_bytes_ -= std::min(bytes, read_bytes_); }
+  /// Returns how many bytes of that text the cutter has read.
+  [[nodiscard]] std::size_t read_bytes() const { return read_bytes_; }
 
   /// Returns how many entries of the page the loader may parse, or INT64_MAX for all of them.
   [[nodiscard]] std::int64_t released() const { return released_; }
