@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kWaitingMax = 64;
 /// The TxnRecord::client_version after a timeout. No EndTxn sets this value, in Kafka or here.
 constexpr std::int16_t kVersionAfterTimeout = 1;
+/// In the state Empty, the same value says that the last producer itself asked for the epoch.
+constexpr std::int16_t kVersionAfterOwnInit = 1;
 
 TxnReply refusal(TxnToken token, ErrorCode error) {
   TxnReply reply;
@@ -38,6 +40,13 @@ bool succeeds(const TxnRecord& r, const TxnProducer& before) {
 /// replacement, a timeout and the next transaction all reset the client version.
 bool was_raised_by_end(const TxnRecord& r, const TxnProducer& producer) {
   return r.client_version >= 2 && r.completed() && succeeds(r, producer);
+}
+
+/// Whether the last change of the record was an InitProducerId of `producer` itself. Unlike
+/// Entry::reinitialized, this outlasts a restart or a new coordinator.
+bool was_raised_by_own_init(const TxnRecord& r, const TxnProducer& producer) {
+  return r.client_version == kVersionAfterOwnInit && r.state == TxnState::kEmpty &&
+         succeeds(r, producer);
 }
 
 /// Whether a timeout has aborted the transaction of `producer`, and no producer has replaced it.
@@ -119,7 +128,8 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnInit& event, T
   const bool is_new = r.producer.epoch < 0;
   if (event.known && !is_new) {
     // The producer has missed the response that raised its epoch, and was not replaced since.
-    if (*event.known == entry.reinitialized || was_raised_by_end(r, *event.known)) {
+    if (*event.known == entry.reinitialized || was_raised_by_end(r, *event.known) ||
+        was_raised_by_own_init(r, *event.known)) {
       out.emplace_back(TxnReply{event.token, ErrorCode::kNone, r.producer, {}});
       return;
     }
@@ -142,7 +152,7 @@ void Transactions::handle(Entry& entry, const std::string& id, TxnInit& event, T
   next.state = TxnState::kEmpty;
   next.partitions.clear();
   next.started.reset();
-  next.client_version = 0;
+  next.client_version = event.known && !is_new ? kVersionAfterOwnInit : 0;
   next.timeout_ms = event.timeout_ms;
   entry.reply = TxnReply{event.token, ErrorCode::kNone, next.producer, {}};
   entry.next_reinitialized = event.known ? event.known : event.fenced;

@@ -248,6 +248,27 @@ TEST(Transactions, ProducerThatMissedItsEndResponseGoesOn) {
     }
 }
 
+TEST(Transactions, ProducerThatMissedItsInitResponseGoesOnAfterARestart) {
+  for (const std::int16_t epoch : {std::int16_t{3}, kafka::kTxnEpochMax}) {
+    Coordinator c;
+    load(c, idle_record(c, epoch));
+    const TxnProducer stale{77, epoch};
+    const TxnProducer next = c.init(stale).producer;
+    EXPECT_EQ(c.log.at("t").client_version, 1);
+    Coordinator restarted;
+    load(restarted, c.log.at("t"));
+    EXPECT_EQ(restarted.init(stale).producer, next);
+    EXPECT_EQ(restarted.add(next, {at("a", 0)}), ErrorCode::kNone);
+    EXPECT_EQ(restarted.init(stale).error, ErrorCode::kProducerFenced);
+
+    // A successor's epoch is not for the producer that it has replaced.
+    (void)c.init();
+    Coordinator replaced;
+    load(replaced, c.log.at("t"));
+    EXPECT_EQ(replaced.init(next).error, ErrorCode::kProducerFenced);
+  }
+}
+
 TEST(Transactions, ReplacedProducerStaysFenced) {
   for (const std::int16_t epoch : {std::int16_t{3}, kafka::kTxnEpochMax})
     for (const std::string_view state : {"idle", "open", "ended"}) {
