@@ -69,6 +69,10 @@ class RecordFilter {
   /// Applies --header and the time range, which are the tests that need no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
 
+  /// Stops --where from dropping a tombstone whose new key needs the value. A compacted target
+  /// would keep its row, so the tombstone must become a bad record.
+  void pass_keyless_tombstones() const { key_queries_.clear(); }
+
   /// Returns whether any record can be rejected.
   [[nodiscard]] bool filters() const { return filters_; }
   /// Returns whether the filter needs nothing but the value, since it has at most --grep.
@@ -125,7 +129,7 @@ class RecordFilter {
   std::shared_ptr<std::vector<std::atomic<bool>>> multiline_met_;
   LiteralSet required_;
   std::vector<JsonQuery> where_;
-  std::vector<JsonQuery> key_queries_;
+  mutable std::vector<JsonQuery> key_queries_;
   std::optional<JsonQuery> jq_;
   mutable JsonResults results_;
   std::shared_ptr<EscapeWatch> escapes_;

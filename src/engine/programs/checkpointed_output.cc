@@ -6,11 +6,13 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/text_file.h"
 #include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
+constexpr std::string_view kOtherKeysNote = "other-keys";
 /// Once so many checkpoints are deferred, a further one replaces the newest.
 constexpr std::size_t kDeferredMax = 3;
 constexpr std::size_t kWindowMax = std::size_t{24} << 20;
@@ -122,6 +124,11 @@ Result<void> CheckpointedOutput::load() {
   CHECK(phase_ == Phase::kNew);
   phase_ = Phase::kRecovered;
   if (file_ == nullptr) return {};
+  for (std::string_view note : file_->input().notes)
+    if (take_field(note) == kOtherKeysNote) {
+      KeyMismatch& known = key_mismatches_[std::string(take_field(note))];
+      known = std::max(known, parse_key_mismatch(note));
+    }
   auto& sources = file_->input().sources;
   program_ = file_->input().program.value_or(InputProgress::Program());
   if (const std::int32_t source = file_->input().results_source();
@@ -453,6 +460,11 @@ void CheckpointedOutput::add_note(const std::string& text) {
   for (Deferred& checkpoint : deferred_)
     checkpoint.input.notes.push_back(text);
   if (remember_status(save(Producer::Save::kBeside))) remember_status(target_.await_checkpoint());
+}
+
+void CheckpointedOutput::raise_key_mismatch(const std::string& topic, KeyMismatch mismatch) {
+  key_mismatches_[topic] = mismatch;
+  add_note(fmt::format("{} {} {}", kOtherKeysNote, topic, key_mismatch_word(mismatch)));
 }
 
 bool CheckpointedOutput::has_due_checkpoint() const {

@@ -140,6 +140,10 @@ class CheckpointedOutput final : public ProgramOutput {
   /// Returns the target topic for the results of an input partition, with its partitioning rules.
   ResultRoute route(int id) override { return targets_.routes[static_cast<std::size_t>(id)]; }
   TopicProducer* dead_letters() override { return targets_.dead_letters; }
+  KeyMismatch key_mismatch(const std::string& topic) override { return key_mismatches_[topic]; }
+  /// Saves it at once as the note `other-keys TOPIC WORD`, since results may be sealed before their
+  /// checkpoint.
+  void raise_key_mismatch(const std::string& topic, KeyMismatch mismatch) override;
   /// Holds a result until commit() sends it or discard() drops it.
   Result<void> add(TopicProducer& topic, PartitionId partition,
                    const ProducerRecord& record) override {
@@ -305,6 +309,7 @@ class CheckpointedOutput final : public ProgramOutput {
   std::optional<Parts> parts_;
   DeferredRecords* deferred_results_ = nullptr;
   InputProgress::Program program_before_;  ///< This was `program_` when defer_to() was called.
+  std::map<std::string, KeyMismatch> key_mismatches_;  ///< The key is a target topic.
 };
 
 }  // namespace spool

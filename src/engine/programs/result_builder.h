@@ -10,6 +10,7 @@
 #include "engine/programs/record_copy.h"
 #include "engine/programs/records/result_routes.h"
 #include "engine/programs/records/result_warnings.h"
+#include "engine/programs/records/tombstone_guard.h"
 #include "engine/programs/runner.h"
 #include "format/byte_scan.h"
 
@@ -45,7 +46,11 @@ class ResultBuilder {
   enum class Pass : std::uint8_t { kValidate, kAdd };
 
   explicit ResultBuilder(RunnerContext& context)
-      : routes(context), warnings(context), rules_(context.rules), output_(context.output) {}
+      : routes(context),
+        warnings(context),
+        rules_(context.rules),
+        output_(context.output),
+        tombstones_(context.rules, context.output) {}
 
   ResultRoutes routes;
   ResultWarnings warnings;
@@ -140,6 +145,7 @@ class ResultBuilder {
 
   const RunnerOptions& rules_;
   ProgramOutput& output_;
+  TombstoneGuard tombstones_;
   FramingOptions framing_;
   bool is_plain_ = false;  ///< Each line is just a value, and no option changes or filters it.
   TimestampMs oldest_input_{INT64_MAX};
