@@ -488,6 +488,7 @@ class Rebuild {
     TRY_ASSIGN(const TopicInfo* const topic, now.topic(stage.input));
     if (topic == nullptr) return {};
     CommitNote note = stage.note;
+    note.key_mismatch = KeyMismatch::kNone;
     if (!note.time) note.time = SystemClock().now();
     if (note.aggregate) note.aggregate = CommitNote::Aggregate::kStarting;
     StageMark mark{StageMark::hash_of(stage.group->name),

@@ -58,6 +58,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   CommitNote note{group_.targets(), group_.dead_letter, group_.state, SystemClock().now()};
   if (group_.to) note.tables = group_.tables;
   note.stage = stage_hash;
+  note.key_mismatch = key_mismatch;
   if (notice != nullptr) note.expressions = notice->hash_to_save();
   note.job = {.period = options_.period, .avro_ids = options_.schema_ids->text()};
   note.has_program = group_.has_command() || group_.has_store();
