@@ -125,10 +125,9 @@ for position in earliest latest; do
 done
 spool topics delete clicks -y -q
 seq 5 | spool produce clicks
-load --strict
+load
+expect_status 4
 expect_out ''
-load --summary
-expect_err_has '"lost":2'
 
 # Without a saved position, unread input is a loss, unless head leaves it.
 seq 5 | spool produce unread

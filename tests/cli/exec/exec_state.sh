@@ -49,6 +49,7 @@ check() {
 			--run sh store.sh
 	}
 	load first
+	spool reset-offsets -g second -t rows --to-earliest --execute >/dev/null 2>&1
 	load second
 	expect_eq '1 2 3 4 6|5' "$(paste -s -d ' ' rows)|$(spool consume rows.dead)"
 	expect_eq rows,0,6 "$(spool groups export second)"
@@ -57,7 +58,9 @@ check() {
 	run spool consume rows -g second --offsets-from true --exec cat
 	expect_err_has 'has no line for rows-0'
 	run spool consume rows -g third --offsets-from 'cat position' --exec cat
+	expect_status 4
 	expect_err_has 'the group has never read'
+	spool consume rows -g third >/dev/null
 	run spool consume rows -g beyond --offsets-from 'echo rows 0 7' --exec cat
 	expect_status 1
 	expect_err_has 'rows-0, which ends at 6'

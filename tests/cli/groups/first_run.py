@@ -104,7 +104,8 @@ def test_previews(root):
 def test_external_offsets_count_as_commits(root):
     for run in shells(root):
         fill(run, "t", 3, 2)
-        equal(sorted(run("consume t -g g -o end --exec cat --offsets-from 'echo t 0 2'")), ["0.2", "1.0", "1.1"])
+        equal(sorted(run("consume t -g g -o end --exec cat --offsets-from 'echo t 0 0'")),
+              ["0.0", "0.1", "0.2", "1.0", "1.1"])
         equal(run("consume t -g h -o 2 --exec cat --offsets-from true"), ["0.2"])
 
 

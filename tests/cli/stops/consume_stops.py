@@ -58,6 +58,7 @@ def no_offset():
 
 def stored_offsets():
     run("seq 3 | spool produce in")
+    run("spool consume in -g g -c 1")
     for options, text, hint in (("--offsets-file at", "in 0 1\nin 0 2\n", "keep one line"),
                                 ("-g g --exec cat --offsets-from 'cat at'", "in 0 9\n", "correct the stored")):
         Path("at").write_text(text)
