@@ -18,6 +18,7 @@
 #include "reader/variable_args.h"
 #include "runtime/child.h"
 #include "runtime/job_guard.h"
+#include "runtime/process_limits.h"
 #include "version.h"
 
 namespace spool {
@@ -132,6 +133,7 @@ void end_command(int exit_status) {
 int run_program(int argc, char** argv) {
   keep_standard_descriptors();
   raise_file_limit();
+  limit_malloc_arenas();
   // The only signal that die_of() gets without having caught it is SIGPIPE.
   before_signal_exit = [] {
     end_command(status::kSignal + (pending_signal() != 0 ? pending_signal() : SIGPIPE));

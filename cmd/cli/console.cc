@@ -42,8 +42,8 @@ std::string message_line(std::string_view prefix, int color, std::string_view te
                  : fmt::format("{} {}\n", prefix, shown);
 }
 
-/// Precedes the text of each error. It is set before any thread is started.
-std::string& error_prefix() {
+/// Precedes the text of each error and warning. It is set before any thread is started.
+std::string& job_prefix() {
   static auto* const prefix = new std::string;  // threads may outlive main()
   return *prefix;
 }
@@ -53,11 +53,10 @@ void print_diagnostic(const Diagnostic& diagnostic) {
   if (diagnostic.level == Level::kError)
     job_pulse::on_error(diagnostic.code ? without_record_text(*diagnostic.code, diagnostic.text)
                                         : diagnostic.text);
+  const std::string label = diagnostic.level == Level::kWarning ? "warning: " + job_prefix() : "";
   std::string lines = diagnostic.level == Level::kError
-                          ? message_line("spool:", kRed, error_prefix() + diagnostic.text)
-                          : message_line("spool:", kYellow,
-                                         (diagnostic.level == Level::kWarning ? "warning: " : "") +
-                                             diagnostic.text);
+                          ? message_line("spool:", kRed, job_prefix() + diagnostic.text)
+                          : message_line("spool:", kYellow, label + diagnostic.text);
   for (const std::string& hint : diagnostic.hints)
     if (!hint.empty()) lines += message_line("hint:", kCyan, hint);
   const std::lock_guard guard(stderr_mutex);
@@ -132,7 +131,7 @@ void configure_console(std::string_view command, const Args& args) {
                                    .saves_position = commits || resumes});
   set_location_options(location_options_of(args));
   if (const std::string name = args.value("name").value_or(""); !name.empty())
-    error_prefix() = fmt::format("job '{}': ", name);
+    job_prefix() = fmt::format("job '{}': ", name);
 }
 
 std::string other_properties_for_hint(const Args& args) {

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <fstream>
+#include <malloc.h>
 #include <string>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -64,6 +66,17 @@ std::size_t usable_memory() {
     if (rlimit limit{}; ::getrlimit(resource, &limit) == 0)
       bytes = std::min<std::size_t>(bytes, limit.rlim_cur);
   return bytes;
+}
+
+void limit_malloc_arenas() {
+  // glibc reserves 64 MiB for each further arena, so they get a sixteenth of the limit.
+  constexpr rlim_t kBytesPerArena = rlim_t{1} << 30;
+  constexpr rlim_t kArenasMax = 256;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_AS, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return;
+  const auto arenas = static_cast<int>(std::min(1 + limit.rlim_cur / kBytesPerArena, kArenasMax));
+  // NOLINTNEXTLINE(concurrency-mt-unsafe)
+  if (std::getenv("MALLOC_ARENA_MAX") == nullptr) (void)::mallopt(M_ARENA_MAX, arenas);
 }
 
 }  // namespace spool

@@ -11,5 +11,8 @@ namespace spool {
 /// Returns the least of the machine's memory, the limits of those cgroups, `ulimit -d` and
 /// `ulimit -v`, in bytes.
 [[nodiscard]] std::size_t usable_memory();
+/// Under `ulimit -v`, keeps the arenas of malloc from using up the address space. Call it before
+/// any thread is started.
+void limit_malloc_arenas();
 
 }  // namespace spool

@@ -111,7 +111,7 @@ def test_a_failed_report_changes_no_status(root):
     done = subprocess.run([SPOOL, "consume", "t", "-d", "log", "--name", "j"], cwd=run.folder, capture_output=True,
                           preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1, 1)), check=True)
     equal(done.stdout, b"1\n")
-    assert b"warning: cannot report job 'j'" in done.stderr, done
+    assert b"warning: job 'j': cannot report job 'j'" in done.stderr, done
 
     server = Server(run.folder / "log")
     job = subprocess.Popen([SPOOL, "produce", "t", "-b", server.address, "--name", "j", "--report"],
@@ -122,7 +122,7 @@ def test_a_failed_report_changes_no_status(root):
     equal(job.stdout.readline(), b"0 1\n")
     server.freeze()
     said = job.communicate(timeout=20 * SLOW)[1]
-    equal((job.returncode, said.count(b"warning: cannot report job 'j'")), (0, 1))
+    equal((job.returncode, said.count(b"warning: job 'j': cannot report job 'j'")), (0, 1))
 
 
 def test_a_stuck_report_does_not_hold_up_the_exit(root):
