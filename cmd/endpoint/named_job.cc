@@ -150,6 +150,10 @@ void describe_named_job(JobDescription job) {
   if (named_job != nullptr) named_job->describe(std::move(job));
 }
 
+void set_named_job_slot(std::int64_t bytes) {
+  if (named_job != nullptr) named_job->set_slot_bytes(bytes);
+}
+
 void end_named_job(int exit_status) {
   const std::unique_ptr<JobReporter> job(std::exchange(named_job, nullptr));
   if (job) job->finish(exit_status);

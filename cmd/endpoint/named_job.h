@@ -22,6 +22,8 @@ void name_misused_job(const CommandDef& command, const std::vector<std::string>&
 void report_misused_job(const CommandDef& command, const std::vector<std::string>& words);
 /// Once the options are read.
 void describe_named_job(JobDescription job);
+/// For --from-table: the server keeps so much log for the job's replication slot.
+void set_named_job_slot(std::int64_t bytes);
 /// Sends the last report. Further calls do nothing.
 void end_named_job(int exit_status);
 

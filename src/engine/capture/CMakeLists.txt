@@ -1,1 +1,3 @@
-spool_extend(spool_engine HOT change_*.cc key_index.cc row_format.cc table_topic.cc topic_rows.cc)
+spool_extend(spool_engine
+  HOT capture_commits.cc change_*.cc key_index.cc logged_table.cc pgoutput.cc row_format.cc
+      table_*.cc topic_rows.cc)

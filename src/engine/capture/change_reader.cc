@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "backend/signals.h"
-#include "runtime/commit_policy.h"
 
 namespace spool {
 namespace {
@@ -17,16 +16,8 @@ constexpr std::int64_t kDescribeMs = 2000;
 /// Describing many tables must take only so small a part of the time.
 constexpr std::int64_t kWorkPerDescribe = 50;
 constexpr std::int64_t kAskMs = 100;
-
-void read_tuple(WireFields& message, std::vector<SqlCell>& out) {
-  out.resize(message.take<std::uint16_t>());
-  for (SqlCell& cell : out) {
-    const char kind = message.take<char>();
-    cell = kind == 't'
-               ? SqlCell{message.bytes(message.take<std::uint32_t>())}
-               : SqlCell{{}, kind == 'u' ? SqlCell::Kind::kUnchanged : SqlCell::Kind::kNull};
-  }
-}
+/// Within a transaction, the clock is read only once for so many frames.
+constexpr int kFramesAtOnce = 1024;
 
 Unexpected malformed_change() {
   return fail(Errc::kIo, "PostgreSQL has sent a malformed change");
@@ -68,7 +59,8 @@ Result<void> ChangeReader::confirm(bool asks) {
 }
 
 Result<void> ChangeReader::keep_alive() {
-  return is_asked_ || steady_ms() - confirmed_ms_ >= kConfirmMs ? confirm(false) : Result<void>();
+  const bool is_due = is_asked_ || steady_ms() - confirmed_ms_ >= kConfirmMs;
+  return has_started_ && is_due ? confirm(false) : Result<void>();
 }
 
 Result<void> ChangeReader::commit() {
@@ -76,40 +68,24 @@ Result<void> ChangeReader::commit() {
   return confirm(false);
 }
 
-Result<void> ChangeReader::on_relation(WireFields& message) {
-  const auto id = message.take<std::uint32_t>();
+Result<void> ChangeReader::on_relation() {
+  const std::uint32_t id = message_.table;
   const auto table = std::ranges::find(tables_, id, [](const auto& t) { return t.source.id; });
   if (table == tables_.end()) {
     // A partition may have come and gone between two looks at the catalogue.
     const auto has_it = [&](const FollowedTable& t) { return t.source.partitions.contains(id); };
     if (transaction_->lsn >= position_.lsn && std::ranges::none_of(tables_, has_it))
       for (FollowedTable& t : tables_)
-        if (t.source.kind == 'p') t.saved.layout = 0;
+        if (t.source.is_partitioned) t.saved.layout = 0;
     return {};
   }
-  message.string();  // the schema
-  message.string();  // the name
-  const bool marks_all = message.take<char>() == 'f';
-  const RowFormat& now = table->source.format;
-  std::vector<RowColumn> columns(message.take<std::uint16_t>());
-  for (RowColumn& column : columns) {
-    const bool is_marked = message.take<std::uint8_t>() != 0;
-    const std::string_view name = message.string();
-    const auto same = std::ranges::find(now.columns(), name, &RowColumn::name);
-    const bool is_key = marks_all ? same != now.columns().end() && same->is_key : is_marked;
-    const auto type = message.take<std::uint32_t>();
-    TRY_ASSIGN(column, source_.column(name, type, message.take<std::int32_t>(), is_key));
-  }
-  // A part of the key would merge rows.
-  if (marks_all && RowFormat(columns).key_count() != now.key_count())
-    for (RowColumn& column : columns)
-      column.is_key = false;
-  const bool differs = columns != now.columns();
-  relations_.insert_or_assign(id, Relation{&*table, RowFormat(std::move(columns)), differs});
+  TRY_ASSIGN(LoggedTable logged, LoggedTable::read(message_, table->source, table->saved, source_));
+  const bool differs = logged.format().columns() != table->source.format.columns();
+  relations_.insert_or_assign(id, Relation{&*table, std::move(logged), differs});
   return {};
 }
 
-Result<void> ChangeReader::give_up(FollowedTable& table, std::string_view why, Hints hints) {
+Result<void> ChangeReader::give_up(FollowedTable& table, std::string_view why) {
   // The key's last record is outdated now, and must not complete a later change.
   table.saved.layout = table.saved.shape = 0;
   table.topic_has_rows = false;
@@ -117,77 +93,66 @@ Result<void> ChangeReader::give_up(FollowedTable& table, std::string_view why, H
   return context_.engine.counters->lose_file(
       {Level::kWarning,
        fmt::format("a change of {} {}, so the topic gets only the row's latest state",
-                   table.source.name, why),
-       std::move(hints)});
+                   table.source.name, why)});
 }
 
 Result<bool> ChangeReader::fill_unchanged(const Relation& relation, std::string_view key) {
   members_.clear();
-  for (std::size_t i = 0; i < new_.size(); ++i) {
-    if (new_[i].kind != SqlCell::Kind::kUnchanged) continue;
-    // The topic has a retyped column's values in their old form.
-    if (relation.format.columns()[i].is_retyped_since(relation.table->saved.columns)) return false;
+  for (std::size_t i = 0; i < message_.new_row.size(); ++i) {
+    SqlCell& cell = message_.new_row[i];
+    if (cell.kind != SqlCell::Kind::kUnchanged) continue;
     if (members_.empty() && relation.table->topic_has_rows) {
       TRY_ASSIGN(auto last, relation.table->topic.last_value(key));
       if (last && !take_json_members(*last, members_)) return false;
     }
-    const auto field =
-        std::ranges::find(members_, relation.format.quoted_name(i), &JsonMember::name);
-    if (field == members_.end() || field->value == "null") return false;
-    new_[i] = {field->value, SqlCell::Kind::kJson};
+    const auto value = relation.logged.last_value(i, members_);
+    if (!value) return false;
+    cell = {*value, SqlCell::Kind::kJson};
   }
   return true;
 }
 
-Result<void> ChangeReader::on_row(char kind, WireFields& message) {
-  const auto found = relations_.find(message.take<std::uint32_t>());
+Result<void> ChangeReader::on_row() {
+  const auto found = relations_.find(message_.table);
   if (found == relations_.end()) return {};
   const Relation& relation = found->second;
   FollowedTable& table = *relation.table;
-  const RowFormat& format = relation.format;
+  const RowFormat& format = relation.logged.format();
   if (relation.differs) table.saved.layout = 0;
 
-  const bool has_old = message.take<char>() != 'N';
-  if (has_old) read_tuple(message, old_);
-  if (has_old && kind != 'D') message.take<char>();
-  if (kind != 'D') read_tuple(message, new_);
-  const std::size_t width = format.columns().size();
-  if (message.is_short() || (has_old ? old_.size() != width : kind == 'D') ||
-      (kind != 'D' && new_.size() != width))
+  const bool has_old = message_.has_old;
+  const bool has_new = message_.has_new;
+  std::vector<SqlCell>& old_row = message_.old_row;
+  std::vector<SqlCell>& new_row = message_.new_row;
+  if ((has_old && !relation.logged.remove_excluded(old_row)) ||
+      (has_new && !relation.logged.remove_excluded(new_row)))
     return malformed_change();
   // An old row has null for each column that was not logged, and no large value is null.
-  for (std::size_t i = 0; has_old && kind != 'D' && i < width; ++i)
-    if (new_[i].kind == SqlCell::Kind::kUnchanged && old_[i].kind == SqlCell::Kind::kText)
-      new_[i] = old_[i];
-  if ((has_old && !format.write_key(old_, old_key_)) ||
-      (kind != 'D' && !format.write_key(new_, row_.key)))
+  for (std::size_t i = 0; has_old && has_new && i < new_row.size(); ++i)
+    if (new_row[i].kind == SqlCell::Kind::kUnchanged && old_row[i].kind == SqlCell::Kind::kText)
+      new_row[i] = old_row[i];
+  if ((has_old && !format.write_key(old_row, old_key_)) ||
+      (has_new && !format.write_key(new_row, row_.key)))
     return give_up(table, "lacks the key that the table has now");
-  if (kind == 'D') return table.topic.remove(old_key_, {"delete", time_});
+  if (!has_new) return table.topic.remove(old_key_, {"delete", time_});
 
   TRY_ASSIGN(const bool is_whole, fill_unchanged(relation, has_old ? old_key_ : row_.key));
-  if (is_whole) format.write_row(new_, row_);
-  const bool has_moved = has_old && old_key_ != row_.key;
-  if (has_moved) TRY(table.topic.remove(old_key_, {"update", time_}));
-  if (is_whole)
-    return table.topic.put(row_, kind == 'I' || has_moved,
-                           {kind == 'I' ? "insert" : "update", time_});
-  const std::string& sql = table.source.full_identity;
-  return give_up(table, "lacks a large value that the topic does not have either",
-                 {sql.empty() ? "" : "to get each change, in SQL, run:" + sql});
+  if (is_whole) format.write_row(new_row, row_);
+  if (has_old && old_key_ != row_.key) TRY(table.topic.remove(old_key_, {"update", time_}));
+  if (!is_whole) return give_up(table, "lacks a large value that the topic does not have either");
+  return table.topic.put(row_,
+                         {message_.kind == LogMessage::Kind::kInsert ? "insert" : "update", time_});
 }
 
-Result<void> ChangeReader::on_truncate(WireFields& message) {
-  const auto count = message.take<std::uint32_t>();
-  message.take<std::uint8_t>();  // the options
-  for (std::uint32_t i = 0; i < count && !message.is_short(); ++i)
-    if (const auto found = relations_.find(message.take<std::uint32_t>());
-        found != relations_.end())
+Result<void> ChangeReader::on_truncate() {
+  for (const std::uint32_t id : message_.truncated)
+    if (const auto found = relations_.find(id); found != relations_.end())
       TRY(found->second.table->topic.make_equal(
           {[](const auto&) { return Result<void>(); }, {"truncate", time_}}));
   return {};
 }
 
-Result<void> ChangeReader::on_change(char kind, WireFields& message) {
+Result<void> ChangeReader::on_change() {
   Transaction& t = *transaction_;
   if (t.changes == 0) {
     if (t.lsn < position_.last_lsn) {
@@ -201,93 +166,121 @@ Result<void> ChangeReader::on_change(char kind, WireFields& message) {
   }
   if (t.changes++ < t.stored || has_diverged_) return {};
   position_ = {t.lsn, t.lsn, t.time, t.changes - 1};  // TRUNCATE may commit before it is done.
-  TRY(kind == 'T' ? on_truncate(message) : on_row(kind, message));
+  TRY(message_.kind == LogMessage::Kind::kTruncate ? on_truncate() : on_row());
   position_.last_changes = t.changes;
   return commits_.is_full() ? commit() : Result<void>();
 }
 
-Result<void> ChangeReader::on_frame(WireFields frame) {
-  if (frame.take<char>() == 'k') {
-    const auto lsn = frame.take<Lsn>();
-    frame.take<std::int64_t>();  // the time
-    is_asked_ = frame.take<char>() != 0 || is_asked_;
-    if (!transaction_) reach(lsn);
+Result<void> ChangeReader::on_message() {
+  using enum LogMessage::Kind;
+  if (message_.kind == kKeepalive) {
+    is_asked_ = is_asked_ || message_.asks;
+    if (!transaction_) reach(message_.lsn);
     return {};
   }
-  frame.bytes(3 * sizeof(Lsn));  // two positions and the time
-  const char kind = frame.take<char>();
-  if (kind == 'B') {
-    transaction_ = {frame.take<Lsn>(), frame.take<std::int64_t>()};
-    time_ = TimestampMs(transaction_->time / 1000 + kPostgresEpochMs);
-    reach(transaction_->lsn);
-  } else if (!transaction_) {
-    return malformed_change();
-  } else if (kind == 'C') {
-    frame.bytes(1 + sizeof(Lsn));  // the flags, and where the commit begins
-    transaction_.reset();
-    reach(frame.take<Lsn>());
-  } else if (kind == 'R') {
-    TRY(on_relation(frame));
-  } else if (kind == 'I' || kind == 'U' || kind == 'D' || kind == 'T') {
-    TRY(on_change(kind, frame));
+  if ((message_.kind == kBegin) == transaction_.has_value()) return malformed_change();
+  switch (message_.kind) {
+    case kBegin:
+      transaction_ = {message_.lsn, message_.time};
+      time_ = TimestampMs(message_.time / 1000 + kPostgresEpochMs);
+      reach(message_.lsn);
+      return {};
+    case kCommit:
+      transaction_.reset();
+      reach(message_.lsn);
+      return {};
+    case kRelation:
+      return on_relation();
+    case kIgnored:
+      return {};
+    default:
+      return on_change();
   }
-  return frame.is_short() ? malformed_change() : Result<void>();
 }
 
-Result<ChangeReader::Ending> ChangeReader::run(std::optional<Lsn> until,
-                                               const std::function<Result<bool>()>& is_outdated) {
-  TRY(stream_.start(commits_.state.slot));
-  CommitPolicy policy = CommitPolicy::for_checkpoints(!until, context_.options.linger_ms);
-  std::int64_t saved_ms = steady_ms();
-  std::int64_t describe_ms = saved_ms + kDescribeMs;
-  const auto end_with = [&](Ending ending) -> Result<Ending> {
-    if (ending != Ending::kDiverged) TRY(commit());
-    stream_.stop();
-    return ending;
-  };
-  for (std::uint32_t frames = 0; pending_signal() == 0;) {
+/// It returns at the end of each transaction, and before the first change at `until` or beyond.
+Result<bool> ChangeReader::take_frames(Lsn until) {
+  if (!std::exchange(has_started_, true)) TRY(stream_.start(commits_.state.slot));
+  for (int count = 0; count < kFramesAtOnce && reached_ < until && !has_diverged_; ++count) {
     TRY_ASSIGN(const std::string_view frame, stream_.next());
-    if (!frame.empty()) TRY(on_frame(WireFields(frame)));
-    if (has_diverged_) return end_with(Ending::kDiverged);
-    if (reached_ >= until.value_or(UINT64_MAX)) return end_with(Ending::kReached);
-    if (!frame.empty() && transaction_ && !is_asked_ && ++frames % 1024 != 0) continue;
+    if (frame.empty()) return false;
+    TRY(message_.parse(frame) ? on_message() : malformed_change());
+    if (!transaction_ || is_asked_) break;
+  }
+  return true;
+}
 
-    const std::int64_t now = steady_ms();
-    std::int64_t due_ms = kConfirmMs;
-    if (!transaction_ && commits_.holds_records()) {
-      policy.on_work(now);
-      // A server that shuts down asks until all that it has sent is confirmed.
-      due_ms = is_asked_ || commits_.is_half_full() ? 0 : policy.wait_ms(now, frame.empty());
-    } else if (!transaction_ && position_ != commits_.saved_position) {
-      due_ms = is_asked_ || now - saved_ms >= kQuietSaveMs ? 0 : kConfirmMs;
+Result<std::int64_t> ChangeReader::commit_in_time(bool is_caught_up) {
+  const std::int64_t now = steady_ms();
+  std::int64_t due_ms = kConfirmMs;
+  if (!is_within_transaction() && commits_.holds_records()) {
+    policy_.on_work(now);
+    // A server that shuts down asks until all that it has sent is confirmed.
+    due_ms = is_asked_ || commits_.is_half_full() ? 0 : policy_.wait_ms(now, is_caught_up);
+  } else if (!is_within_transaction() && position_ != commits_.saved_position) {
+    due_ms = is_asked_ || now - saved_ms_ >= kQuietSaveMs ? 0 : kConfirmMs;
+  }
+  if (due_ms == 0) {
+    TRY(commit());
+    saved_ms_ = steady_ms();
+    policy_.on_commit(saved_ms_, saved_ms_ - now);
+  }
+  TRY(keep_alive());
+  return std::min(due_ms, kConfirmMs);
+}
+
+void ChangeReader::wait_for_frame(std::int64_t ms) const {
+  WaitSet wait;
+  wait.add(signal_fd());
+  wait.add(stream_.socket());
+  wait.at_most(ms);
+  wait.wait();
+}
+
+Result<ChangeReader::Ending> ChangeReader::read_until(Lsn until, std::int64_t pause_ms) {
+  while (pending_signal() == 0) {
+    TRY_ASSIGN(const bool has_come, take_frames(until));
+    if (has_diverged_) return Ending::kDiverged;
+    TRY_ASSIGN(const std::int64_t wait_ms, commit_in_time(!has_come));
+    if (reached_ >= until || (!is_within_transaction() && steady_ms() >= pause_ms)) {
+      if (commits_.holds_records()) TRY(commit());
+      return reached_ >= until ? Ending::kReached : Ending::kPaused;
     }
-    if (due_ms == 0) {
-      TRY(commit());
-      saved_ms = steady_ms();
-      policy.on_commit(saved_ms, saved_ms - now);
-    }
-    TRY(keep_alive());
-    if (!until && !transaction_) {
+    if (has_come) continue;
+    wait_for_frame(std::min(wait_ms, kAskMs));
+    // A server that is busy with other tables sends nothing by itself.
+    if (steady_ms() - confirmed_ms_ >= kAskMs) TRY(confirm(true));
+  }
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+Result<ChangeReader::Ending> ChangeReader::follow(
+    const std::function<Result<bool>()>& is_outdated) {
+  for (std::int64_t describe_ms = steady_ms() + kDescribeMs; pending_signal() == 0;) {
+    TRY_ASSIGN(const bool has_come, take_frames(UINT64_MAX));
+    if (has_diverged_) return Ending::kDiverged;
+    TRY_ASSIGN(const std::int64_t wait_ms, commit_in_time(!has_come));
+    if (!transaction_) {
       bool asks = std::ranges::any_of(tables_, [](const auto& t) { return t.saved.layout == 0; });
-      if (!asks && now >= describe_ms) {
-        const std::int64_t since = steady_ms();
+      if (const std::int64_t since = steady_ms(); !asks && since >= describe_ms) {
         TRY_ASSIGN(asks, is_outdated());
         describe_ms = steady_ms() + std::max(kDescribeMs, kWorkPerDescribe * (steady_ms() - since));
       }
-      if (asks) return end_with(Ending::kOutdated);
-      if (frame.empty() && !commits_.holds_records() && commits_.ends_following())
-        return end_with(Ending::kStopped);
+      if (asks) return Ending::kOutdated;
+      if (!has_come && !commits_.holds_records() && commits_.ends_following())
+        return Ending::kStopped;
     }
-    if (!frame.empty() || due_ms == 0) continue;
-    WaitSet wait;
-    wait.add(signal_fd());
-    wait.add(stream_.socket());
-    wait.at_most(std::min(due_ms, until ? kAskMs : kConfirmMs));
-    wait.wait();
-    // A server that is busy with other tables sends nothing by itself.
-    if (until && steady_ms() - confirmed_ms_ >= kAskMs) TRY(confirm(true));
+    if (!has_come) wait_for_frame(wait_ms);
   }
   return fail(Errc::kCancelled, "cancelled");
+}
+
+Result<void> ChangeReader::finish() {
+  if (!has_started_) return {};
+  if (!has_diverged_) TRY(commit());
+  has_started_ = false;
+  stream_.stop();
+  return {};
 }
 
 }  // namespace spool

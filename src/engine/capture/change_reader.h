@@ -9,8 +9,8 @@
 #include <map>
 
 #include "engine/capture/change_stream.h"
-#include "engine/capture/table_source.h"
-#include "format/json_members.h"
+#include "engine/capture/logged_table.h"
+#include "runtime/commit_policy.h"
 
 namespace spool {
 
@@ -19,7 +19,7 @@ struct FollowedTable {
   const SourceTable& source;
   TableTopic& topic;
   SavedTable& saved;            ///< The reader clears its `layout` to ask for a comparison.
-  bool topic_has_rows = false;  ///< The topic's values are whole rows, and up to date.
+  bool topic_has_rows = false;  ///< The topic's values are up to date.
   bool has_lost_change = false;
 };
 
@@ -29,35 +29,51 @@ class ChangeReader {
   ChangeReader(const CaptureContext& context, CaptureCommits& commits, TableSource& source,
                ChangeStream& stream, Lsn confirmed, std::vector<FollowedTable> tables);
   ~ChangeReader();
+  ChangeReader(const ChangeReader&) = delete;
+  ChangeReader& operator=(const ChangeReader&) = delete;
 
   enum class Ending : std::uint8_t {
-    kReached,   ///< All before `until` is committed.
+    kReached,   ///< All before `until` is committed, and nothing after it.
+    kPaused,    ///< The time is up.
     kOutdated,  ///< A table has to be described again.
     kDiverged,  ///< The server has another log than that which was stored.
     kStopped,   ///< CaptureCommits::ends_following() has said so.
   };
-  /// Without `until`, it follows the log, and asks `is_outdated` every few seconds.
-  [[nodiscard]] Result<Ending> run(std::optional<Lsn> until,
-                                   const std::function<Result<bool>()>& is_outdated);
+  /// Stores the transactions that have committed before `until`, but pauses between two of them
+  /// once the steady clock has passed `pause_ms`. It may be called again with a later position.
+  [[nodiscard]] Result<Ending> read_until(Lsn until, std::int64_t pause_ms = INT64_MAX);
+  /// Follows the log, and asks `is_outdated` every few seconds.
+  [[nodiscard]] Result<Ending> follow(const std::function<Result<bool>()>& is_outdated);
+  /// Saves and confirms the position, and ends the stream.
+  [[nodiscard]] Result<void> finish();
 
  private:
   struct Relation {
     FollowedTable* table;
-    RowFormat format;  ///< These are the columns at this point of the log.
-    bool differs;      ///< They are not those that the table has now.
+    LoggedTable logged;
+    bool differs;  ///< Its columns are not those that the table has now.
   };
 
-  [[nodiscard]] Result<void> on_frame(WireFields frame);
-  [[nodiscard]] Result<void> on_relation(WireFields& message);
-  [[nodiscard]] Result<void> on_change(char kind, WireFields& message);
-  [[nodiscard]] Result<void> on_row(char kind, WireFields& message);
-  [[nodiscard]] Result<void> on_truncate(WireFields& message);
+  /// Returns false if no frame has come.
+  [[nodiscard]] Result<bool> take_frames(Lsn until);
+  [[nodiscard]] Result<void> on_message();
+  [[nodiscard]] Result<void> on_relation();
+  [[nodiscard]] Result<void> on_change();
+  [[nodiscard]] Result<void> on_row();
+  [[nodiscard]] Result<void> on_truncate();
   /// Returns false if a value is missing.
   [[nodiscard]] Result<bool> fill_unchanged(const Relation& relation, std::string_view key);
   /// Leaves a change to a comparison, which finds only the row's latest state.
-  [[nodiscard]] Result<void> give_up(FollowedTable& table, std::string_view why, Hints hints = {});
+  [[nodiscard]] Result<void> give_up(FollowedTable& table, std::string_view why);
   /// All transactions that have committed before `lsn` have come.
   void reach(Lsn lsn);
+  /// Returns whether a commit would split one of the database's transactions.
+  [[nodiscard]] bool is_within_transaction() const {
+    return transaction_ && transaction_->changes > 0;
+  }
+  /// Commits if that is due. Returns how long the caller may wait for the next frame.
+  [[nodiscard]] Result<std::int64_t> commit_in_time(bool is_caught_up);
+  void wait_for_frame(std::int64_t ms) const;
   [[nodiscard]] Result<void> commit();
   [[nodiscard]] Result<void> confirm(bool asks);
   [[nodiscard]] Result<void> keep_alive();
@@ -72,8 +88,12 @@ class ChangeReader {
   Lsn reached_;
   bool has_seen_last_;  ///< The server's log is known to have the last stored transaction.
   bool has_diverged_ = false;
+  bool has_started_ = false;
   bool is_asked_ = false;  ///< The server waits for an answer.
   std::int64_t confirmed_ms_ = steady_ms();
+  std::int64_t saved_ms_ = steady_ms();
+  CommitPolicy policy_ =
+      CommitPolicy::for_checkpoints(context_.options.follow, context_.options.linger_ms);
 
   struct Transaction {
     Lsn lsn = 0;
@@ -84,7 +104,7 @@ class ChangeReader {
   std::optional<Transaction> transaction_;
   TimestampMs time_;
   // These are scratch space.
-  std::vector<SqlCell> old_, new_;
+  LogMessage message_;
   std::string old_key_;
   SourceRow row_;
   std::vector<JsonMember> members_;

@@ -1,8 +1,11 @@
 #include "engine/capture/change_stream.h"
 
+#include <poll.h>
+
 #include <fmt/format.h>
 
-#include "engine/capture/row_format.h"
+#include "base/clock.h"
+#include "engine/capture/session_settings.h"
 
 namespace spool {
 namespace {
@@ -11,15 +14,36 @@ constexpr std::int64_t kStreamStopMs = 1000;
 
 }  // namespace
 
+ChangeStream::~ChangeStream() {
+  if (has_request_ && connection_ != nullptr) (void)cancel();
+}
+
 Result<void> ChangeStream::open(const std::string& url) {
-  close();
   TRY(load(url));
   TRY(connect(true));
-  TRY(run(kRowSettings));
-  TRY_ASSIGN(const auto rows, run("IDENTIFY_SYSTEM"));
-  timeline = rows.at(0).at(1);
-  log_end = parse_lsn(rows.at(0).at(2));
+  // This fails in an ordinary session, which a pooler might share, so it precedes the settings.
+  TRY_ASSIGN(const auto system, run("IDENTIFY_SYSTEM"));
+  timeline = system.at(0).at(1);
+  log_end = parse_lsn(system.at(0).at(2));
+  TRY(run(row_settings(SettingScope::kSession)));
+  TRY_ASSIGN(const auto own, run("select pg_backend_pid(), current_setting('application_name')"));
+  pid = own.at(0).at(0);
+  application_name = own.at(0).at(1);
   return {};
+}
+
+Result<void> ChangeStream::request(const std::string& command) {
+  TRY(sent(PQsendQuery(connection_, command.c_str())));
+  has_request_ = true;
+  return flush();
+}
+
+Result<std::optional<Database::Rows>> ChangeStream::poll_answer() {
+  TRY(wait(POLLIN));
+  if (PQisBusy(connection_) == 1) return std::nullopt;
+  has_request_ = false;
+  TRY_ASSIGN(Database::Rows rows, read_answers());
+  return std::optional(std::move(rows));
 }
 
 Result<void> ChangeStream::start(const std::string& slot) {

@@ -11,15 +11,6 @@
 
 namespace spool {
 
-/// Fixes the text of all types. It is set in each session that reads rows.
-inline constexpr const char* kRowSettings = R"sql(
-  select set_config(name, value, false) from pg_settings join (values ('DateStyle', 'ISO'),
-    ('TimeZone', 'UTC'), ('IntervalStyle', 'iso_8601'), ('extra_float_digits', '3'),
-    ('bytea_output', 'hex'), ('lc_monetary', 'C'), ('row_security', 'off'),
-    ('synchronize_seqscans', 'off'), ('statement_timeout', '0'), ('transaction_timeout', '0'),
-    ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '0'),
-    ('tcp_keepalives_idle', '30')) wanted (name, value) using (name))sql";
-
 struct RowColumn {
   /// For an array, this is the type of its elements.
   enum class Type : std::uint8_t { kString, kBool, kNumber, kJson, kTimestamp };
@@ -28,22 +19,23 @@ struct RowColumn {
   Type type = Type::kString;
   bool is_array = false;
   bool is_key = false;
-  std::string signature = {};  ///< It is "NAME:TYPE,", with a hash of each.
-
-  /// Returns whether the `earlier` signatures have this column with another type.
-  [[nodiscard]] bool is_retyped_since(std::string_view earlier) const {
-    return earlier.contains(signature.substr(0, signature.find(':') + 1)) &&
-           !earlier.contains(signature);
-  }
+  std::uint32_t type_hash = 0;  ///< While this holds, a value keeps its text.
 
   bool operator==(const RowColumn&) const = default;
 };
 
 struct SourceRow {
   std::string key;
-  std::string json;
-  std::vector<HeaderView> json_nulls;  ///< These borrow from the RowFormat.
+  std::string_view json;  ///< It borrows from `space`.
+  /// These name the JSON columns whose values --to-table would take for something else. They borrow
+  /// from the RowFormat.
+  std::vector<HeaderView> marks;
+  std::string space;
+  std::string scratch;
 };
+
+/// Returns whether a header of this name is among the SourceRow::marks.
+[[nodiscard]] bool is_row_mark(std::string_view header);
 
 class RowFormat {
  public:
@@ -66,6 +58,7 @@ class RowFormat {
  private:
   std::vector<RowColumn> columns_;
   std::vector<std::string> labels_;  ///< Each is such as `,"id":`.
+  std::size_t labels_bytes_ = 0;
   std::vector<std::size_t> keys_;
 };
 

@@ -25,7 +25,7 @@ bool is_live_key(const KeyIndex::Entry& entry) {
 std::uint64_t hash_of_value(std::string_view value, std::span<const HeaderView> headers) {
   std::uint64_t out = XXH3_64bits(value.data(), value.size());
   for (const auto& [name, text] : headers)
-    if (name == kJsonNullHeader && text) out ^= XXH3_64bits(text->data(), text->size());
+    if (text && is_row_mark(name)) out ^= XXH3_64bits(text->data(), text->size());
   return out | 1;
 }
 
@@ -47,28 +47,16 @@ Error TableTopic::about_row(const Error& error) const {
   return error.at(fmt::format("topic '{}', key {}", topic_.name(), in_quotes(*record_.key)));
 }
 
-Result<bool> TableTopic::prepare(std::string_view key, const SourceRow* row,
+Result<void> TableTopic::prepare(std::string_view key, const SourceRow* row,
                                  const RowEvent& event) {
-  headers_.assign(1, {"spool.op", event.op});
-  if (row != nullptr) headers_.append_range(row->json_nulls);
+  headers_.resize(1);
+  headers_[0].value = event.op;
+  if (row != nullptr && !row->marks.empty()) headers_.append_range(row->marks);
   record_ = {event.time, key,
              row != nullptr ? std::optional<std::string_view>(row->json) : std::nullopt, headers_};
-  if (const RecordFilter* const filter = row != nullptr ? context_.filter : nullptr) {
-    const auto wanted =
-        filter->test_value({Offset(-1), event.time, key, record_.value, &headers_}, topic_.name());
-    if (!wanted) return fail(about_row(wanted.error().why));
-    if (!*wanted) return false;
-    if (const JsonResults* const results = filter->results()) {
-      if (results->entries.size() > 1)
-        return fail(about_row({Errc::kInvalid, 0, "--jq gives several results for one row"}));
-      if (results->entries.empty()) return false;
-      record_.value = results->text_of(results->entries.front());
-    }
-  }
-  if (context_.shaper.is_identity() || (row == nullptr && context_.options.has_key_from))
-    return true;
+  if (context_.shaper.is_identity() || (row == nullptr && context_.options.has_key_from)) return {};
   const auto shaped = context_.shaper.apply(record_, {topic_.name()});
-  return shaped ? Result<bool>(true) : fail(about_row(shaped.error()));
+  return shaped ? Result<void>() : fail(about_row(shaped.error()));
 }
 
 Result<void> TableTopic::send() {
@@ -83,9 +71,9 @@ Result<void> TableTopic::send_and_remember() {
   return send();
 }
 
-Result<void> TableTopic::put(const SourceRow& row, bool is_new, const RowEvent& event) {
-  TRY_ASSIGN(const bool is_wanted, prepare(row.key, &row, event));
-  return is_wanted ? send_and_remember() : is_new ? Result<void>() : remove(row.key, event);
+Result<void> TableTopic::put(const SourceRow& row, const RowEvent& event) {
+  TRY(prepare(row.key, &row, event));
+  return send_and_remember();
 }
 
 Result<void> TableTopic::remove(std::string_view key, const RowEvent& event) {
@@ -144,9 +132,9 @@ Result<bool> TableTopic::remove_absent(Share& share, const Comparison& with) {
   if (share.has_differences) return true;
   TRY(with.scan([&](const SourceRow& row) -> Result<void> {
     TRY(stop_at_signal());
-    TRY_ASSIGN(const bool is_wanted, prepare(row.key, &row, with.event));
+    TRY(prepare(row.key, &row, with.event));
     const KeyHash key(*record_.key);
-    if (!is_wanted || !share.has(key) || share.index.is_full()) return {};
+    if (!share.has(key) || share.index.is_full()) return {};
     KeyIndex::Entry* const entry = with.checks_keys ? &share.index.add(key) : share.index.find(key);
     share.has_differences |=
         entry == nullptr || entry->number != hash_of_value(*record_.value, headers_);
@@ -173,8 +161,7 @@ Result<bool> TableTopic::remove_absent(Share& share, const Comparison& with) {
 Result<void> TableTopic::put_differing(Share& share, const Comparison& with) {
   return with.scan([&](const SourceRow& row) -> Result<void> {
     TRY(stop_at_signal());
-    TRY_ASSIGN(const bool is_wanted, prepare(row.key, &row, with.event));
-    if (!is_wanted) return {};
+    TRY(prepare(row.key, &row, with.event));
     if (share.count > 1 || !share.index.empty()) {
       const KeyHash key(*record_.key);
       const KeyIndex::Entry* const entry = share.index.find(key);
@@ -184,6 +171,14 @@ Result<void> TableTopic::put_differing(Share& share, const Comparison& with) {
     }
     TRY(send());
     return commits_.is_full() ? commits_.commit() : Result<void>();
+  });
+}
+
+Result<void> TableTopic::preview(const Comparison& with) {
+  return with.scan([&](const SourceRow& row) -> Result<void> {
+    TRY(stop_at_signal());
+    TRY(prepare(row.key, &row, with.event));
+    return send();
   });
 }
 

@@ -1,12 +1,11 @@
 #pragma once
-/// The topic of one table. It filters and shapes rows, stores them, and makes itself equal to a
-/// snapshot. A row that --where or --jq drops counts as absent.
+/// The topic of one table. It shapes and stores rows, and makes itself equal to a snapshot.
 
 #include <functional>
 #include <string>
 #include <unordered_map>
 
-#include "engine/capture/capture_state.h"
+#include "engine/capture/capture_commits.h"
 #include "engine/capture/row_format.h"
 #include "engine/capture/topic_rows.h"
 
@@ -26,8 +25,8 @@ class TableTopic {
   /// Returns whether no record has a key.
   [[nodiscard]] Result<bool> is_empty();
 
-  /// Stores a row. If the filters drop it, a row that is not `is_new` gets a tombstone.
-  [[nodiscard]] Result<void> put(const SourceRow& row, bool is_new, const RowEvent& event);
+  // These two store a change.
+  [[nodiscard]] Result<void> put(const SourceRow& row, const RowEvent& event);
   [[nodiscard]] Result<void> remove(std::string_view key, const RowEvent& event);
   /// Returns the last value of the key, even if it is not committed. It is valid until the next
   /// call of any function.
@@ -46,6 +45,9 @@ class TableTopic {
   /// that again stores nothing, so it commits as it goes, and needs no position.
   [[nodiscard]] Result<void> make_equal(const Comparison& with);
 
+  /// For --dry-run: sends each row of the scan, and neither reads the topic nor commits.
+  [[nodiscard]] Result<void> preview(const Comparison& with);
+
   /// If set, it is called often during a long read of the topic.
   std::function<Result<void>()> keep_alive;
 
@@ -60,8 +62,8 @@ class TableTopic {
     [[nodiscard]] bool has(const KeyHash& key) const { return key.share % count == number; }
   };
 
-  /// Sets `record_`, to a tombstone if `row` is null. Returns false if the filters drop the row.
-  [[nodiscard]] Result<bool> prepare(std::string_view key, const SourceRow* row,
+  /// Sets `record_`, to a tombstone if `row` is null.
+  [[nodiscard]] Result<void> prepare(std::string_view key, const SourceRow* row,
                                      const RowEvent& event);
   [[nodiscard]] Result<void> send();
   [[nodiscard]] Result<void> send_and_remember();
@@ -81,7 +83,7 @@ class TableTopic {
   std::unordered_map<std::string, std::optional<std::string>> held_;
   std::int64_t held_since_ = -1;
   ProducerRecord record_;
-  std::vector<HeaderView> headers_;
+  std::vector<HeaderView> headers_{{"spool.op", {}}};
 };
 
 }  // namespace spool

@@ -140,6 +140,7 @@ std::string JobReport::json() const {
   for_report_fields(*this, add_member);
   for_optional_report_fields(*this, add_member);
   if (lost_files > 0) add_member("lost_files", lost_files);
+  if (slot_bytes) add_member("slot_bytes", slot_bytes);
   return fmt::format(R"({},"summary":{}}})", writer.out, summary);
 }
 
@@ -169,6 +170,8 @@ Result<JobReport> JobReport::parse(std::string_view json) {
   }
   if ((*root)["lost_files"].error() != simdjson::NO_SUCH_FIELD)
     read_member("lost_files", out.lost_files);
+  if ((*root)["slot_bytes"].error() != simdjson::NO_SUCH_FIELD)
+    read_member("slot_bytes", out.slot_bytes);
   if (!bad.empty()) return fail(Errc::kInvalid, fmt::format("its report has no valid '{}'", bad));
   out.summary = simdjson::minify(summary);
   return out;

@@ -58,6 +58,8 @@ struct JobReport {
   bool caught_up = false;
   /// With --follow, the path of an input file that produce cannot load until the user corrects it.
   std::optional<std::string> refused_file = {};
+  /// With --from-table, the size of the log that PostgreSQL keeps for the job's replication slot.
+  std::optional<std::int64_t> slot_bytes = {};
 
   // The remaining fields are the job's history, which carry_over() copies from run to run.
 

@@ -36,6 +36,11 @@ class JobReporter {
 
   /// Sets the job's sources and targets for later reports.
   void describe(JobDescription job);
+  /// Sets JobReport::slot_bytes for later reports.
+  void set_slot_bytes(std::int64_t bytes) {
+    const std::lock_guard guard(mutex_);
+    tracker_.set_slot_bytes(bytes);
+  }
   /// Stops the thread, sends the last report, and waits a limited time until it is stored.
   void finish(int exit_status);
 

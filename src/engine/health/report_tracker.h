@@ -29,6 +29,7 @@ class ReportTracker {
 
   /// Sets the job's sources and targets for later reports.
   void describe(JobDescription job) { report_.job = std::move(job); }
+  void set_slot_bytes(std::int64_t bytes) { report_.slot_bytes = bytes; }
   /// Returns whether `totals` has more written, program-processed or dead-lettered records than at
   /// the last observe(). Progress shows that retries have succeeded. Records that were skipped, or
   /// filtered before the program, are not progress.

@@ -14,7 +14,7 @@
   F(PQsendQueryPrepared) F(PQputCopyData) F(PQputCopyEnd) F(PQgetResult) F(PQresultStatus) \
   F(PQresultErrorField) F(PQcmdTuples) F(PQntuples) F(PQnfields) F(PQgetvalue) F(PQclear) \
   F(PQgetCancel) F(PQcancel) F(PQfreeCancel) F(PQgetCopyData) F(PQfreemem) \
-  F(PQreset) F(PQsetErrorVerbosity)
+  F(PQreset) F(PQsetErrorVerbosity) F(PQconnectStartParams) F(PQconninfo)
 // clang-format on
 
 namespace spool {
@@ -41,6 +41,8 @@ class PostgresConnection {
   }
   /// Closes the connection, and returns libpq's reason.
   [[nodiscard]] Unexpected lost(Errc code);
+  /// Cancels the running statement, and closes the connection.
+  [[nodiscard]] Unexpected cancel();
   /// Waits a moment for the socket, and reads what has arrived.
   [[nodiscard]] Result<void> wait(short events);
   [[nodiscard]] Result<void> flush();
@@ -49,6 +51,8 @@ class PostgresConnection {
 
   /// Runs statements outside a pipeline, and returns their rows. It returns when a COPY begins.
   [[nodiscard]] Result<Database::Rows> run(const std::string& sql);
+  /// Does the waiting of run(), for statements that were sent.
+  [[nodiscard]] Result<Database::Rows> read_answers();
   /// Returns the next message of a COPY from the server, which is valid until the next call. It is
   /// empty if none has been read from the socket yet, and nullopt at the end of the COPY.
   [[nodiscard]] Result<std::optional<std::span<char>>> next_copied();
@@ -64,8 +68,6 @@ class PostgresConnection {
 
  private:
   [[nodiscard]] Result<void> repeat_first_login();
-  [[nodiscard]] Unexpected cancel();
-  [[nodiscard]] Result<Database::Rows> read_answers();
 
   std::string url_;
   char* message_ = nullptr;  ///< This is the last result of next_copied().
