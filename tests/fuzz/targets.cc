@@ -293,6 +293,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"manifest", fuzz_manifest, manifest_seeds},
     {"offsets", fuzz_offsets},
     {"peer", fuzz_peer},
+    {"pgoutput", fuzz_pgoutput, pgoutput_seeds},
     {"properties", fuzz_properties},
     {"protobuf", fuzz_protobuf, protobuf_seeds},
     {"resume", fuzz_resume, resume_seeds},

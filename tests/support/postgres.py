@@ -8,7 +8,8 @@ import signal
 import subprocess
 import time
 
-TOOLS = max(glob.glob("/usr/lib/postgresql/*/bin"), default=None)
+# $SPOOL_POSTGRES is the folder of another release's programs.
+TOOLS = os.environ.get("SPOOL_POSTGRES") or max(glob.glob("/usr/lib/postgresql/*/bin"), default=None)
 
 
 @contextlib.contextmanager

@@ -117,7 +117,7 @@ def test_unread_dead_letters(root):
         run("produce t", text="1\nx\ny\n")
         run("consume t -g g --jq . --to out --dead-letter dlq --name j")
         equal((row(run)["state"], row(run)["dead_letters"]), ("DEAD_LETTERS", 2))
-        equal(list(row(run, "--max-dead-letters 2").items())[-1], ("dead_letters", 2))
+        equal(list(row(run, "--max-dead-letters 2").items())[-2], ("dead_letters", 2))
         equal([row(run, f"--max-dead-letters {n}")["state"] for n in (1, 2)], ["DEAD_LETTERS", "OK"])
         run("consume dlq -g redrive -c 1")
         metrics = run("groups status --format prometheus", 1)

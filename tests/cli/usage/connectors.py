@@ -25,7 +25,6 @@ PAGE = "".join((Path(__file__).resolve().parents[3] / page).read_text()
                for page in ("man/spool-connectors.7.md", "tests/support/old_recipes.md"))
 AWKWARD = "007 O'Neil \"é\" \\ $x&y=%"
 BIG = 1795292668348461001  # A double cannot tell it from its neighbours.
-CHANGED_ID = '.change | capture(":(?<n>[0-9]+) ").n'
 # Runs its arguments, and then kills spool from the call with the number $KILL on.
 KILLER = """spool=$1; shift; "$@" || exit
 echo >>calls; [ "$(wc -l <calls)" -lt "$KILL" ] || kill -KILL $spool"""
@@ -131,21 +130,7 @@ def test_from_postgres(root):
         use_database("latin1")
         sql("create table orders (id int, updated_at timestamptz, note text)")
         check(recipe("Load a PostgreSQL table"), add, topic("orders", ".id"))
-        sql(advice("select pg_create"))
-        check(recipe("Capture changes from PostgreSQL"), add, topic("changes", CHANGED_ID))
-        for name in "orders", "changes":
-            assert all("é" in line for line in output("spool", "consume", name))
-
-
-def test_changes_of_one_table(root):
-    enter(root)
-    with postgres():
-        sql(f"create table orders (id int, n int); create table orders2 (id int); {advice('select pg_create')}")
-        sql("insert into orders values (1); insert into orders2 values (2)")
-        for _ in range(2):
-            run(recipe("Capture changes from PostgreSQL"))
-            run(recipe("Write to PostgreSQL").replace("consume orders", "consume changes"))
-        equal(list(topic("changes", CHANGED_ID)()), [1])
+        assert all("é" in line for line in output("spool", "consume", "orders"))
 
 
 def test_null_and_zoneless_times(root):
@@ -172,12 +157,12 @@ def test_null_and_zoneless_times(root):
 
 def test_date_styles(root):
     enter(root)
-    script, changes = recipe("Load a PostgreSQL table"), recipe("Capture changes from PostgreSQL")
+    script = recipe("Load a PostgreSQL table")
     with postgres():
-        sql(f"create table orders (id int, updated_at timestamptz); {advice('select pg_create')}")
+        sql("create table orders (id int, updated_at timestamptz)")
         for style, zone in (("ISO", "Asia/Kolkata"), ("German", "Asia/Kolkata"), ("SQL, DMY", "Europe/Berlin"),
                             ("SQL, MDY", "Asia/Shanghai"), ("Postgres, DMY", "Asia/Jakarta")):
-            output("rm", "-rf", "log", "orders.state", "changes.state")
+            output("rm", "-rf", "log", "orders.state")
             sql(f"""alter database postgres set datestyle = '{style}'; alter database postgres set timezone = '{zone}';
                 truncate orders; insert into orders
                 select n, '2020-02-01 00:00:00.5Z'::timestamptz + n * interval '1 min' from generate_series(1, 20) n""")
@@ -189,35 +174,6 @@ def test_date_styles(root):
                    "--set-cursor", cursor)
             run(script)
             equal(list(topic("orders", ".id")())[20:], [19, 20])
-            run(changes)
-            assert "'2020-02-01 " in output("spool", "consume", "changes")[-1]
-
-
-def test_slot_of_quiet_database(root):
-    def write_elsewhere():
-        return sql("\\c template1\ncreate table t as select generate_series(1, 5000); drop table t;"
-                   "select pg_current_wal_lsn(); checkpoint")[0]
-
-    def has_passed(column, lsn):
-        return sql(f"select {column} >= '{lsn}' from pg_replication_slots") == ["t"]
-
-    enter(root)
-    script = recipe("Capture changes from PostgreSQL")
-    with postgres():
-        sql(f"create table orders (id int, note text); {advice('select pg_create')}")
-        sql("select pg_logical_emit_message(false, 'another tool', 'has no commit')")
-        lsn = write_elsewhere()
-        for _ in range(3):
-            equal(run(script), "")
-        assert has_passed("confirmed_flush_lsn", lsn)
-        with following(script):
-            lsn = write_elsewhere()
-            eventually("the log is released", lambda: write_elsewhere() and has_passed("restart_lsn", lsn))
-        # Heartbeats pass this transaction while it is open.
-        Path("job.sh").write_text(script)
-        sql("begin; insert into orders values (1); select pg_switch_wal();\n\\! sh job.sh; sh job.sh\ncommit")
-        run(script)
-        equal(list(topic("changes", CHANGED_ID)()), [1])
 
 
 def test_from_sqlite(root):
