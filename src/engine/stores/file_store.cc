@@ -68,6 +68,13 @@ class FileStore final : public RecordStore {
     return folder_.commit();
   }
 
+  Result<void> take_over(const std::string& original) override {
+    TRY(folder_.lock());
+    for (StorePosition& position : saved().positions)
+      if (position.job == original) position.job = *context_.options.group.name;
+    return folder_.commit();
+  }
+
   Result<StoreItem> prepare(const RecordContext& given, const JsonResults* results) override {
     RecordView record = *given.record;
     RecordContext context = given;

@@ -79,6 +79,8 @@ class RecordStore {
   /// If the target is empty, clears what the positions say about its contents. With `forgets`, it
   /// deletes the positions of all groups instead.
   [[nodiscard]] virtual Result<void> notice_if_empty(bool forgets) = 0;
+  /// Gives the positions and the state of the deleted group `original` to this job, which has none.
+  [[nodiscard]] virtual Result<void> take_over(const std::string& /*original*/) { return {}; }
   /// Fails if the target has been recreated since the job's positions were saved, and is empty.
   [[nodiscard]] virtual Result<void> check_not_recreated() { return {}; }
 

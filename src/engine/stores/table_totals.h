@@ -36,6 +36,8 @@ class TableTotals {
   /// Drops the states of a table without rows. Unless the job `is_rebuilt`, it keeps them and
   /// returns false if nobody has emptied the table, but no total passes --jq.
   [[nodiscard]] Result<bool> forget(bool is_rebuilt);
+  /// Makes this job the owner of the states, if they belong to the group `original`.
+  [[nodiscard]] Result<void> take_over(const std::string& original);
 
  private:
   [[nodiscard]] Result<void> check_primary_key() const;
