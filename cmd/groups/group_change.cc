@@ -12,7 +12,7 @@
 #include "base/csv.h"
 #include "cli/console.h"
 #include "cli/context.h"
-#include "endpoint/stage_rules.h"
+#include "engine/stages/stage_rules.h"
 
 namespace spool {
 namespace {
@@ -74,7 +74,8 @@ Result<void> change_undoably(Admin& admin, AffectedStages& stages, const std::st
   if (done && !fetched)
     console().warning(fmt::format("the change of group '{}' cannot be undone: {}", group,
                                   fetched.error().summary()));
-  if (done && !is_copy) report_deleted_stage(admin, stages, group, record, after);
+  const auto other_groups = [&] { return stages.groups_without(group); };
+  if (done && !is_copy) report_deleted_stage(admin, other_groups, group, record, after, console());
   return done;
 }
 

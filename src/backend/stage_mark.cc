@@ -1,7 +1,9 @@
 #include "backend/stage_mark.h"
 
+#include <chrono>
 #include <ranges>
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/bytes.h"
@@ -100,16 +102,22 @@ Result<void> check_not_rebuilding(std::string_view group, std::string_view metad
 
 Result<void> check_not_held(std::string_view group, std::string_view topic,
                             std::string_view metadata) {
-  if (metadata_value(metadata, kHeldWord).empty()) return {};
+  if (!is_held(metadata)) return {};
   const auto reset = [&](std::string_view to) {
     return spool_command(
         fmt::format("reset-offsets -g {} -t {} --to {} --execute", shell_word(group), topic, to));
   };
+  Hints hints;
+  if (std::int64_t ms = 0; number(metadata_value(metadata, kHeldWord), ms) && ms > 0) {
+    const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(ms)};
+    hints.push_back("to go on after the time that it had reached, refill the topic, and run: " +
+                    reset(fmt::format("{:%FT%T}Z", time)));
+  }
+  hints.push_back("to process all records, refill the topic, and run: " + reset("start"));
   return fail(Errc::kConflict,
               fmt::format("a rebuild has emptied '{}', so group '{}' would get its records again",
                           topic, group),
-              {"to skip them, wait until the topic is refilled, and run: " + reset("end"),
-               "to process them all again, run: " + reset("start")});
+              std::move(hints));
 }
 
 std::string rebuild_command(std::string_view groups, std::string_view keep) {

@@ -16,6 +16,7 @@ inline constexpr std::string_view kKeepWord = "spool.keep=";
 /// A rebuild has made this commit, and the stage has not committed since.
 inline constexpr std::string_view kRestartWord = "spool.restart=";
 /// A rebuild has emptied the topic of this reader, which has no target. It needs a reset to run.
+/// The value is the time, in Unix milliseconds, from which it has not read the records, or 0.
 inline constexpr std::string_view kHeldWord = "spool.held=";
 /// This is the first offset that the job has read in the partition. spool 0.12 has saved none.
 inline constexpr std::string_view kFirstWord = "spool.first=";
@@ -51,6 +52,9 @@ struct StageMark {
                                 const std::string& id);
 [[nodiscard]] inline bool is_restart(std::string_view metadata) {
   return !metadata_value(metadata, kRestartWord).empty();
+}
+[[nodiscard]] inline bool is_held(std::string_view metadata) {
+  return !metadata_value(metadata, kHeldWord).empty();
 }
 /// Fails with Errc::kConflict if the metadata has kRebuildWord.
 [[nodiscard]] Result<void> check_not_rebuilding(std::string_view group, std::string_view metadata);

@@ -127,12 +127,19 @@ class KafkaAdmin final : public Admin {
 
   Result<void> create_topic(const std::string& name, std::int32_t partitions, std::int32_t replicas,
                             TopicConfig config, bool validate_only) override {
-    const auto made =
-        requests_.create_topic({name, partitions, replicas, config.values()}, validate_only);
+    return as_usage(
+        requests_.create_topic({name, partitions, replicas, config.values()}, validate_only));
+  }
+
+  std::vector<Result<void>> create_topics(const std::vector<std::string>& names,
+                                          std::int32_t partitions, std::int32_t replicas,
+                                          const TopicConfig& config, bool validate_only) override {
+    auto out = Admin::create_topics(names, partitions, replicas, config, validate_only);
     // Making sure that a topic exists needs no right to create it.
-    if (!made && made.error().code == Errc::kDenied && find_topic(name))
-      return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
-    return as_usage(made);
+    for (std::size_t i = 0; i < names.size(); ++i)
+      if (!out[i] && out[i].error().code == Errc::kDenied && find_topic(names[i]))
+        out[i] = fail(Errc::kExists, fmt::format("topic '{}' already exists", names[i]));
+    return out;
   }
 
   Result<TopicInfo> alter_topic(TopicInfo topic, const TopicChange& change,

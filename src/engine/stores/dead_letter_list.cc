@@ -46,7 +46,7 @@ DeadLetterList::DeadLetterList(SinkContext& sink, Backend& backend)
 
 Result<void> DeadLetterList::assigned(const std::vector<ConsumedPartition*>& partitions) {
   for (const ConsumedPartition* p : partitions) {
-    const std::string metadata = sink_.subscription.fetched_metadata(*p);
+    const std::string metadata = sink_.subscription.assigned_metadata(*p);
     // After a reset or an undo, the records are to be tried again.
     const bool is_reset = metadata_value(metadata, kStoreWord).empty();
     const std::lock_guard guard(mutex_);

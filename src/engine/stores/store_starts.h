@@ -58,7 +58,12 @@ class StoreStarts final : CommitObserver {
   void finish() override {}
 
   [[nodiscard]] Result<std::optional<PartitionOffsets>> offsets_at_assignment();
+  /// Returns the metadata of the group's commit. It is known only from assigned() on.
+  [[nodiscard]] std::string metadata_of(const ConsumedPartition& p) const;
+  [[nodiscard]] Result<void> take_over_original();
   [[nodiscard]] Result<void> check_emptied();
+  [[nodiscard]] Hints repeat_hints(const std::vector<Plan>& plans, const std::string& job,
+                                   const std::string& way_on) const;
   [[nodiscard]] std::string set_aside_hint() const;
   [[nodiscard]] Result<Plan> plan(ConsumedPartition& p, const TopicInfo& topic);
   [[nodiscard]] Result<void> check_repeats(const std::vector<Plan>& plans,
@@ -75,6 +80,7 @@ class StoreStarts final : CommitObserver {
   StoreRetry& retry_;
   // These were found at the last assignment.
   std::map<TopicPartition, StorePosition> saved_;
+  std::set<std::string> other_jobs_;  ///< These groups also have positions in the target.
   std::set<TopicPartition> without_offset_;
 
   std::map<TopicPartition, StorePosition> started_;

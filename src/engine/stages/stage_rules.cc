@@ -1,4 +1,4 @@
-#include "endpoint/stage_rules.h"
+#include "engine/stages/stage_rules.h"
 
 #include <algorithm>
 #include <ranges>
@@ -8,30 +8,11 @@
 #include "backend/consumer.h"
 #include "backend/deleted_groups.h"
 #include "base/shell_words.h"
-#include "cli/console.h"
-#include "runtime/state_hint.h"
-#include "store/internal_topics.h"
+#include "engine/stages/fresh_start.h"
+#include "engine/stages/waiting.h"
 
 namespace spool {
 namespace {
-
-auto commits_in(const GroupRecord& group, const std::string& topic) {
-  return std::ranges::subrange(group.offsets.lower_bound({topic, PartitionId(0)}),
-                               group.offsets.upper_bound({topic, PartitionId(INT32_MAX)}));
-}
-
-/// With `of_run`, it passes over the commits that a reset has replaced.
-std::string newest_metadata(const GroupRecord& group, const std::string& topic, bool of_run) {
-  std::string out;
-  std::optional<TimestampMs> newest;
-  for (const auto& [at, commit] : commits_in(group, topic)) {
-    const CommitNote note = CommitNote::parse(commit.metadata);
-    const StageMark mark = StageMark::parse(commit.metadata);
-    if (of_run && (mark.reached || (note.lacks_target() && commit.offset == Offset(0)))) continue;
-    if (note.time > newest) std::tie(newest, out) = std::tie(note.time, commit.metadata);
-  }
-  return out;
-}
 
 bool is_copied(const StageMark& mark, const std::string& group) {
   return !mark.group.empty() && mark.group != StageMark::hash_of(group);
@@ -75,8 +56,8 @@ Result<std::optional<std::string>> doubled_target(Admin& admin, const GroupRecor
 
 class RunRules {
  public:
-  RunRules(Backend& backend, Admin& admin, Consumer& consumer, const StageRun& run)
-      : admin_(admin), consumer_(consumer), run_(run), stages_(backend, admin) {}
+  RunRules(Admin& admin, Consumer& consumer, const StageRun& run)
+      : admin_(admin), consumer_(consumer), run_(run) {}
 
   Result<StageMark> check() {
     mark_.group = StageMark::hash_of(group_);
@@ -111,7 +92,7 @@ class RunRules {
       TRY(check_twins(input, false));
       return check_deleted(input);
     }
-    const std::string metadata = newest_metadata(run_.record, input, true);
+    const std::string metadata = metadata_of_last_run(run_.record, input);
     const StageMark mark = StageMark::parse(metadata);
     // `replay --groups` has copied this commit from another cluster.
     if (has_other_id(mark.inputs, input, mark_.inputs.at(input))) return {};
@@ -119,37 +100,16 @@ class RunRules {
     return is_copied(mark, group_) ? check_twins(input, true) : Result<void>();
   }
 
-  /// After a rebuild, a stage waits for the writers of its lookups, and for the stages before them.
+  /// Only the first run after a rebuild waits for the writers of its lookups.
   Result<void> check_lookups() {
-    std::vector<std::string> topics(run_.note.tables.begin(), run_.note.tables.end());
     const auto has_run = [&](const auto& commit) {
       return run_.partitions.contains(commit.first) && !is_restart(commit.second.metadata);
     };
     const auto& own = run_.record.offsets;
-    if (topics.empty() || own.empty() || std::ranges::any_of(own, has_run)) return {};
-    const std::string accept = accept_hint("to go on anyway", group_);
-    const auto all = stages_.groups_without(group_);
-    if (!all) return fail(all.error().with_hint(accept));
-    for (std::size_t i = 0; i < topics.size(); ++i)
-      for (const auto& [name, other] : **all) {
-        if (!other) continue;
-        for (const auto& [at, commit] : other->record.offsets) {
-          if (!CommitNote::parse(commit.metadata).writes(topics[i])) continue;
-          TRY(check_not_rebuilding(name, commit.metadata));
-          if (!is_restart(commit.metadata)) continue;
-          const std::map<PartitionId, LogRange> unread{
-              {at.partition, {commit.offset, Offset(INT64_MAX)}}};
-          if (topic_may_have_records(admin_, at.topic, unread))
-            return fail(
-                Errc::kConflict,
-                fmt::format("the lookups of group '{}' depend on '{}', which group '{}' has "
-                            "not refilled since the rebuild",
-                            group_, topics[i], name),
-                {fmt::format("run the stage of group '{}' first", name), accept});
-          if (!std::ranges::contains(topics, at.topic)) topics.push_back(at.topic);
-        }
-      }
-    return {};
+    if (run_.note.tables.empty() || own.empty() || std::ranges::any_of(own, has_run)) return {};
+    auto checked = check_lookups_refilled(admin_, run_.other_groups, group_, run_.note.tables);
+    if (checked) return {};
+    return fail(checked.error().with_hint(accept_hint("to go on anyway", group_)));
   }
 
   std::string reset_command(std::string_view how) const {
@@ -174,9 +134,10 @@ class RunRules {
     const bool has_same_target = std::ranges::any_of(
         last.targets, [&](const std::string& name) { return run_.note.targets.contains(name); });
     const auto refuse = [&](const std::string& why, const std::string& first_hint = {}) {
-      return fail(
-          Errc::kConflict, fmt::format("group '{}' {}", group_, why),
-          {first_hint, has_same_target ? rebuild_hint(group_) : std::string(kNewJobHint), accept});
+      const std::string afresh =
+          has_same_target ? rebuild_hint(group_) : fresh_start_hint(admin_, group_, run_.note);
+      return fail(Errc::kConflict, fmt::format("group '{}' {}", group_, why),
+                  {first_hint, afresh, accept});
     };
     // The stage of $state checks its state itself.
     for (const auto& [name, id] : mark_.outputs)
@@ -195,12 +156,12 @@ class RunRules {
     const auto& targets = run_.note.targets;
     // A twin would have created the targets, so most new stages need no search.
     if (std::ranges::any_of(targets, [&](auto& t) { return missing_.contains(t); })) return {};
-    const auto all = stages_.groups_without(group_);
+    const auto all = run_.other_groups();
     if (!all && all.error().code == Errc::kCancelled) return fail(all.error());
     if (!all &&
         std::ranges::any_of(targets, [&](auto& t) { return topic_may_have_records(admin_, t); }))
-      console().report(Level::kEvent,
-                       all.error().at("cannot tell whether another group runs this stage"));
+      run_.reporter.report(Level::kEvent,
+                           all.error().at("cannot tell whether another group runs this stage"));
     if (!all) return {};
     for (const auto& [name, other] : **all) {
       if (other && !is_copy) warn_of_other_program(*other, input);
@@ -242,7 +203,7 @@ class RunRules {
     for (const std::string& target : its.targets)
       if (run_.note.targets.contains(target) && !is_target_pattern(target) &&
           topic_may_have_records(admin_, target))
-        return console().warning(
+        return run_.reporter.warning(
             fmt::format("group '{}' is new, but group '{}' has stored results for the same records "
                         "of '{}' in '{}', which may get results twice",
                         group_, other.name, input, target),
@@ -288,16 +249,14 @@ class RunRules {
   Consumer& consumer_;
   const StageRun& run_;
   const std::string& group_ = run_.group;
-  AffectedStages stages_;
   StageMark mark_;
   std::set<std::string> missing_;  ///< These topics of `mark_` do not exist.
 };
 
 }  // namespace
 
-Result<StageMark> check_stage_run(Backend& backend, Admin& admin, Consumer& consumer,
-                                  const StageRun& run) {
-  return RunRules(backend, admin, consumer, run).check();
+Result<StageMark> check_stage_run(Admin& admin, Consumer& consumer, const StageRun& run) {
+  return RunRules(admin, consumer, run).check();
 }
 
 Result<void> check_stage_move(Admin& admin, const std::string& group, const GroupRecord& record,
@@ -313,63 +272,23 @@ Result<void> check_stage_move(Admin& admin, const std::string& group, const Grou
               {rebuild_hint(group), way_on});
 }
 
-void report_deleted_stage(Admin& admin, AffectedStages& stages, const std::string& group,
-                          GroupRecord record, const OffsetsAfter& deleted) {
+void report_deleted_stage(Admin& admin, const GroupSearch& other_groups, const std::string& group,
+                          GroupRecord record, const OffsetsAfter& deleted,
+                          const Reporter& reporter) {
   // Without its offsets, a stage with a state or a twin is refused under any name.
   std::erase_if(record.offsets, [&](const auto& commit) {
     const CommitNote note = CommitNote::parse(commit.second.metadata);
     if (note.targets.empty() || note.state) return true;
-    const auto all = stages.groups_without(group);
+    const auto all = other_groups();
     return all && std::ranges::any_of(**all, [&](const auto& other) {
              return is_twin(other.second, commit.first.topic, note);
            });
   });
   if (const auto target = doubled_target(admin, record, deleted).value_or(std::nullopt))
-    console().event(fmt::format("'{}' would get results twice if the stage of group '{}' ran again",
-                                *target, group),
-                    {"to plan the way back, run: " +
-                     spool_command(fmt::format("reset-offsets -g {} --undo", shell_word(group)))});
-}
-
-bool topic_may_have_records(Admin& admin, const std::string& name,
-                            const std::optional<std::map<PartitionId, LogRange>>& within) {
-  const auto topic = admin.find_topic(name);
-  if (!topic) return topic.error().code != Errc::kNotFound;
-  const auto logs = admin.log_ranges(*topic, topic->partitions);
-  if (!logs) return true;
-  std::vector<Admin::Probe> probes;
-  for (const auto& [p, log] : *logs) {
-    if (within && !within->contains(p)) continue;
-    if (!log) return true;
-    const LogRange wanted = within ? within->at(p) : *log;
-    const LogRange range{std::max(wanted.start, log->start), std::min(wanted.end, log->end)};
-    if (range.start < range.end) probes.push_back({&*topic, p, range});
-  }
-  if (!probes.empty()) admin.probe_first_records(probes);
-  return std::ranges::any_of(probes, [](const auto& p) { return !p.time || p.time->has_value(); });
-}
-
-StageMark newest_mark(const GroupRecord& group, const std::string& topic) {
-  StageMark out = StageMark::parse(newest_metadata(group, topic, false));
-  const CommitNote note = CommitNote::newest(group, topic);
-  for (const auto& [at, commit] : commits_in(group, topic))
-    out.inherit(commit.metadata, note.targets);
-  return out;
-}
-
-Result<std::set<std::string>> written_targets(Admin& admin, const GroupRecord& group,
-                                              const std::string& input) {
-  const CommitNote note = CommitNote::newest(group, input);
-  std::set<std::string> out = note.targets;
-  if (std::erase_if(out, is_target_pattern) == 0) return out;
-  const StageMark mark = newest_mark(group, input);
-  TRY_ASSIGN(const auto all, admin.list_topics());
-  for (const std::string& name : all | std::views::transform(&TopicInfo::name))
-    if (any_target_covers(std::views::keys(mark.outputs), name) && name != note.state &&
-        name != note.dead_letter && name != kStatusTopic && commits_in(group, name).empty() &&
-        !is_internal_topic(name))
-      out.insert(name);
-  return out;
+    reporter.event(fmt::format("'{}' would get results twice if the stage of group '{}' ran again",
+                               *target, group),
+                   {"to plan the way back, run: " +
+                    spool_command(fmt::format("reset-offsets -g {} --undo", shell_word(group)))});
 }
 
 }  // namespace spool

@@ -1,0 +1,1 @@
+spool_extend(spool_engine)
