@@ -54,12 +54,13 @@ NOT_REPEATABLE = {
     "systemctl enable": "installs services",
     "restore.log": "follows an accident",
     "spare:standby": "needs a second machine",
+    "--rebuild": "is done once",
+    "(.price // 0) * 100": "follows a rebuild",
     "restic -r": "only archives the backup",
 }
-# Commands with a bad record or a rewind, and the lines that they may print.
+# Commands with a bad record, and the lines that they may print.
 MAY_PRINT = {
     "test $n -ne 4": r"jobs-0|jobs\.dlq",
-    "-g shop --undo": "would get results twice",  # every second run undoes the undo
 }
 
 READING_DOCUMENTS = [*NEW_INPUT, "man/spool-consume.1.md", "man/spool-replay.1.md", "man/spool-tasks.7.md"]
