@@ -111,7 +111,7 @@ def error_of(reply):
     return struct.unpack(">h", reply[-2:])[0]
 
 
-def commit(client, group, topic, metadata, partition=0):
+def commit(client, group, topic, metadata, partition=0, offset=0):
     reply = client.ask(OFFSET_COMMIT, 7, string(group) + struct.pack(">ihhi", -1, 0, -1, 1) + string(topic) +
-                       struct.pack(">iiqi", 1, partition, 0, -1) + string(metadata))
+                       struct.pack(">iiqi", 1, partition, offset, -1) + string(metadata))
     equal(reply[-2:], b"\0\0")
