@@ -171,6 +171,7 @@ class Pipelines(run.Bench):
             self.seconds([self.spool, "-d", self.log(), "consume", "out"], stdout=self.out)
             self.seconds([*tool.split(), self.lines()], stdout=self.expected)
             self.same(self.out, self.expected)
+            timed("true")  # A second group would be refused while the target has the results.
             used = self.peak(self.consume("-g", case, "--exec", tool, "--stream", *tags.split(), "--to", "out"))
             yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
 
@@ -241,6 +242,7 @@ class Pipelines(run.Bench):
             self.seconds([self.spool, "-d", self.log(), "consume", "out"], stdout=self.out)
             self.same(self.out, self.lines())
             self.clean(self.out)
+            prepare()
             used = self.peak(self.consume("-g", case, "--to", "out", "-q", *mode.split(), "cat"))
             yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
 
@@ -382,8 +384,9 @@ class Pipelines(run.Bench):
             return self.seconds(self.consume("-g", os.path.basename(self.fresh("g")), "-c", str(count), *options))
 
         count = 100 if self.quick else 1000
-        mine, other = self.turns(self.runs, partial(timed, count, "--exec", "cat", "--to", "results"),
-                                 partial(timed, count, "--exec", "cat"))
+        mine, other = self.turns(
+            self.runs, lambda: timed(count, "--exec", "cat", "--to", os.path.basename(self.fresh("results"))),
+            partial(timed, count, "--exec", "cat"))
         yield self.row(f"{name}-to", "ms", mine * 1e3, other * 1e3, "ratio")
         mine, other = self.turns(self.runs, partial(timed, 80, "--exec", "sleep 0.1", "-j", "8"),
                                  partial(self.shell_seconds, "seq 80 | xargs -P8 -n1 sh -c 'sleep 0.1'"))

@@ -160,8 +160,8 @@ expect_eq 4 "$(on consume ten -g g -c 1)"
 on reset-offsets -g g --from-file kept --execute >out
 expect_eq ten,0,10 "$(on groups export g)"
 run on reset-offsets -g g -t ten --shift-by -1 --execute --force
-expect_status 2
-expect_err_has --force
+expect_status 0
+expect_eq ten,0,9 "$(on groups export g)"
 on groups delete g
 run on groups describe g
 expect_status 3

@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 import search_path  # noqa: F401
-from harness import PATIENCE, SPOOL, Server, eventually, main, spool
+from harness import PATIENCE, SPOOL, Server, main, spool
 
 
 def start_stage(root, *options):
@@ -26,10 +26,10 @@ def test_one_run_fails(root):
     assert "topic 'out' was deleted" in Path(root, "err").read_text()
 
 
-def test_follower_creates_it_again(root):
-    start_stage(root, "-f")
-    eventually("the warning", lambda: "had to be created" in Path(root, "err").read_text())
-    eventually("the second result", lambda: spool(f"{root}/log", "consume", "out") == b"b\n")
+def test_follower_stops_too(root):
+    """It must not go on in a new topic that lacks the first result."""
+    assert start_stage(root, "-f").wait(PATIENCE) == 3
+    assert "topic 'out' was deleted" in Path(root, "err").read_text()
 
 
 if __name__ == "__main__":

@@ -90,7 +90,7 @@ run spool produce large trace --where '.n > 20'
 expect_status 5
 expect_err_has "'trace' line 1"
 
-# State without offsets, and both remedies.
+# State without offsets, and its remedies.
 count() {
 	run spool consume clicks -g count -J --to counts --state memory --batch 9 --exec \
 		'jq -sc --slurpfile s "$SPOOL_STATE" "{key: 7, value: (length + (\$s[0].value // 0 | tonumber))} |
@@ -104,14 +104,19 @@ says_once "state key '7'"
 spool groups delete count -q
 count
 expect_status 4
-expect_err_has reset-offsets 'topics delete memory'
+expect_err_has reset-offsets 'was deleted'
 spool reset-offsets -g count -t clicks --to-offset 3 --execute >/dev/null
 echo 4 | spool produce clicks
 count
 spool groups delete count -q
+expect_eq '103 104' "$(spool consume counts | paste -sd' ')"
+spool topics delete counts -y -q
+count
+expect_status 4
+expect_err_has 'has state' 'a new target'
 spool topics delete memory -y -q
 count
-expect_eq '103 104 4' "$(spool consume counts | paste -sd' ')"
+expect_eq 4 "$(spool consume counts)"
 
 # A stored position against a reset, and against a topic that was created again.
 load() {

@@ -236,7 +236,7 @@ def test_the_checks_of_other_commands_know_patterns(root):
     run("consume o-eu -g next --to final")
     run("topics backup bak")
     run("reset-offsets -g route -t in --to-earliest")
-    assert "affects group 'next'" in run.said and "'final', 'o-eu' would get results twice" in run.said, run.said
+    assert "affects group 'next'" in run.said and "'o-eu' still holds its results" in run.said, run.said
     run("topics delete o-eu --dry-run")
     assert "affects group 'route'" in run.said, run.said
     run("produce in", text='{"to":"eu"}\n')

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # ctest: slow
-"""New names, as spool-troubleshooting(7) advises, repair four stages with state and a SQLite sink exactly."""
+"""New names repair four stages with state and a SQLite sink exactly."""
 
 import collections
 import contextlib

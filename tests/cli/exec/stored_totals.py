@@ -39,7 +39,7 @@ def paste(run):
     run(re.search(r": spool (.*)", run.said.split("hint", 1)[1])[1])
 
 
-def test_only_a_changed_meaning_is_reported(root):
+def test_only_a_changed_meaning_is_refused(root):
     run = Shell(prepare(root))
     put(run, "t", '{"k":"a","n":5}')
     job = "consume t -g g --to out"
@@ -49,8 +49,9 @@ def test_only_a_changed_meaning_is_reported(root):
     for options, named in (("--where '.n > $least' --argjson least 1", "--arg"),
                            ("--where '.n >= $least' --argjson least 1", "--where"),
                            ("--where '.n >= $least' --argjson least 1 --grep a", "--grep")):
-        run(f"{job} {options}")
-        assert run.said.count("warning") == 1 and "was made with" in run.said and named in run.said, run.said
+        run(f"{job} {options}", 4)
+        assert "was made with" in run.said and named in run.said, run.said
+        run("reset-offsets -g g --all-topics --to-current --execute")
         quiet(run, f"{job} {options}")
     equal(table(run, "out"), ["a=5"])
 
@@ -119,6 +120,7 @@ def test_the_hint_redrives_a_dead_letter(root):
         job = "consume t -g g --by .k --to out --dead-letter t.dlq --reduce"
         run(f"{job} '$state + .n'")
         paste(run)
+        run("reset-offsets -g g --all-topics --to-current --execute")
         run(f"{job} '$state + (.n | tonumber)'")
         equal(table(run, "out"), ["a=102"])
         run("consume t.dlq -g other --by .k --to out", 4)
@@ -148,7 +150,7 @@ def test_offsets_that_do_not_fit_have_a_way_on(root):
         job = "consume t -g g --reduce '$state + .' --to out"
         quiet(run, job)
         run("reset-offsets -g g -t t --to-earliest --execute", 4)
-        assert "new group and a new target" in run.said and "topics delete" not in run.said, run.said
+        assert "--rebuild" in run.said and "topics delete" not in run.said, run.said
         run("reset-offsets -g g --from-file - --execute", text="t,0,1\n")
         run(job, 4)
         paste(run)
@@ -161,7 +163,9 @@ def test_offsets_that_do_not_fit_have_a_way_on(root):
         run("topics trim t -o 2 --yes")
         run("topics delete g.state --yes")
         run(job, 4)
-        assert "is gone" in run.said and "t-0 has no records before offset 2" in run.said, run.said
+        assert "is gone" in run.said, run.said
+        run("reset-offsets -g g --rebuild --discard --execute", 4)
+        assert "input 't' has lost records" in run.said, run.said
 
 
 def test_a_first_run_that_has_only_committed_its_start_goes_on(root):

@@ -36,11 +36,11 @@ CASES = {
 
 
 def committed(server, group):
-    """The offset and the metadata of each partition of the group's only topic, without spool's times."""
+    """The offset and the metadata of each partition of the group's only topic, without spool's times and marks."""
     fields = Fields(Client(server).ask(OFFSET_FETCH, 2, string(group) + struct.pack(">i", -1)))
     equal((fields.take("i"), fields.sized()), (1, b"t"))
     rows = [(fields.take("4xq"), fields.sized().decode(), fields.take("h")) for _ in range(fields.take("i"))]
-    return [(offset, re.sub(r"(?<=spool.at=)\d+", "", metadata)) for offset, metadata, _ in rows]
+    return [(offset, re.sub(r"(?<=spool.at=)\d+( spool.by=.*)?", "", metadata)) for offset, metadata, _ in rows]
 
 
 def fill(root, partitions=3):

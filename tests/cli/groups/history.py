@@ -135,14 +135,17 @@ def test_a_try_without_a_target_is_noticed(root):
     for run in both(root):
         stage = "consume t -g g --jq . --to out"
         # The first try creates the group, and the later ones are in its history.
-        for tries, way_back in (1, "--to-earliest"), (1, "--undo="), (2, "--undo="):
+        for tries, is_first in (1, True), (1, False), (2, False):
             for _ in range(tries):
                 run("produce t --value 1")
                 run("consume t -g g --exec cat --dead-letter dlq --commit written")
-            run(stage)
-            equal(run.said.count("warning"), 1)
-            assert "last ran without --to" in run.said and way_back in hinted(run, "reset-offsets"), run.said
-            run(hinted(run, "reset-offsets") + " -y")
+            run(stage, status=4)
+            assert "last ran without --to" in run.said and "groups history g" in run.said, run.said
+            if is_first:
+                run(hinted(run, "reset-offsets") + " -y")
+            else:
+                for move in run("groups history g --format jsonl")[:tries]:
+                    run(f"reset-offsets -g g --undo={json.loads(move)['move']} -y")
             run(stage)
             equal((run.said, run("consume out")), ("", run("consume t")))
         for options in "", "--dead-letter dlq":

@@ -178,7 +178,7 @@ def test_affected_stages(root):
     for call in every_way(root):
         plan = call(rewind)
         equal(affected(plan), ["load", "total"])
-        assert "'priced', 'totals' would get results twice" in plan.stderr and "Rerun a pipeline" in plan.stderr, plan
+        assert "'priced' still holds its results" in plan.stderr and "--rebuild" in plan.stderr, plan
         equal(call("reset-offsets -g price --all-topics --to-latest --dry-run").stderr, "")
         equal(affected(call("topics delete totals --dry-run")), ["load", "total"])
         equal(affected(call("topics delete price.dlq --dry-run")), ["price"])

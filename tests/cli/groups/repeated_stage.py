@@ -22,18 +22,19 @@ def load(run, topic="t"):
     run(f"produce {topic} -K:", text="".join(f'k{n}:{{"id":{n}}}\n' for n in range(9)))
 
 
-def test_a_second_group_warns_once(root):
+def test_a_second_group_is_refused(root):
     stages = ("--to copy", "--to piped --run cat -u", "--jq .id --to ids -q", "--from 1h --to recent",
               "--by .id --within 1d --jq 'select($state == null)' --to unique")
     for run in each_backend(root):
         load(run)
         for n, stage in enumerate(stages):
-            for group, warnings in ("first", 0), ("typo", 1), ("typo", 0):
-                run(f"consume t -g {group}{n} {stage}")
-                equal((stage, run.said.count("warning"), run.said.count(f"group 'first{n}' has run")),
-                      (stage, warnings, warnings))
-        run("consume t -g tuned -c 1 -j 2 --to piped --run cat -u")
-        assert "'piped' may get results twice" in run.said, run.said
+            run(f"consume t -g first{n} {stage}")
+            equal((stage, run.said), (stage, ""))
+            for _ in range(2):
+                run(f"consume t -g typo{n} {stage}", 4)
+                assert f"group 'first{n}' runs this stage" in run.said, run.said
+        run("consume t -g tuned -c 1 -j 2 --to piped --run cat -u", 4)
+        assert "'piped' would get results twice" in run.said, run.said
 
 
 def test_a_twin_without_results_is_found(root):
@@ -42,21 +43,24 @@ def test_a_twin_without_results_is_found(root):
         for n, start in enumerate(("", "-o end", "--reset latest")):
             run(f"consume t -g real{n} {start} --to out{n}")
             run("produce t", text="1\n2\n")
-            run(f"consume t -g typo{n} {start} --to out{n}")
+            run(f"consume t -g typo{n} {start} --to out{n}", 4)
             assert f"go on with -g real{n}" in run.said, run.said
             run(f"consume t -g real{n} {start} --to out{n}")
             equal((run.said.count("warning"), set(run(f"consume out{n}"))), (0, {"1", "2"}))
 
 
-def test_another_stage_is_silent(root):
+def test_another_stage_is_silent_unless_it_takes_the_same_records(root):
     for run in each_backend(root):
         load(run)
         load(run, "u")
         run("consume t -g first --to out")
-        run("groups copy first renamed")
-        for stage in ("t -g renamed", "u -g input", "t -g query --jq .id", "t -g filter --where .id",
-                      "t -g key --key-from .id", "t -g grep --grep 1", "t -g others --grep 1 --invert-match",
-                      "t -g exec --exec cat", "t -g rev --exec rev", "t -g repair -p 0 -o 0:1"):
+        for stage in ("u -g input", "t -g filter --where .id", "t -g grep --grep 1",
+                      "t -g others --grep 1 --invert-match", "t -g repair -p 0 -o 0:1"):
+            run(f"consume {stage} --to out")
+            equal((stage, run.said), (stage, ""))
+        for stage in "t -g query --jq .id", "t -g key --key-from .id", "t -g exec --exec cat":
+            run(f"consume {stage} --to out")
+            assert "may get results twice" in run.said, run.said
             run(f"consume {stage} --to out")
             equal((stage, run.said), (stage, ""))
         run("consume t -g target --to u")
@@ -67,13 +71,14 @@ def test_another_stage_is_silent(root):
         equal((run.said, len(run("consume out"))), ("", 9))
 
 
-def test_a_deletion_or_an_old_copy_gives_the_way_back(root):
+def test_an_old_copy_is_refused_and_a_deletion_gives_the_way_back(root):
     os.environ["XDG_STATE_HOME"] = f"{root}/state"
     for run in each_backend(root):
         load(run)
         run("reset-offsets -g stale -t t --to-earliest --execute")
         run("consume t -g g --to out")
-        for change in "delete g", "delete-offsets g -t t", "copy stale g":
+        run("groups copy stale g", 4)
+        for change in "delete g", "delete-offsets g -t t":
             run(f"groups {change}")
             assert "'out' would get results twice" in run.said, run.said
             words = shlex.split(run.said.split("run: spool ")[1])
@@ -96,10 +101,10 @@ def test_a_rename_is_silent_until_the_old_name_runs(root):
             run(line)
             equal((line, run.said), (line, ""))
         equal(len(run("consume out")), 9)
-        run("consume t -g old --to out")
-        assert "go on with -g new" in run.said, run.said
+        run("consume t -g old --to out", 4)
+        assert "'out'" in run.said and "twice" in run.said, run.said
         run("groups copy new third")
-        run("groups delete old new third")
+        run("groups delete new third")
         equal(run.said.count("would get results twice"), 1)
 
 
@@ -111,11 +116,11 @@ def test_the_saved_form(root):
     note = "spool.to=out spool.stage=0ce3dd17 spool.at=1"
     Client(run.server).ask(8, 2, string("old") + struct.pack(">i", -1) + string("") + struct.pack(">q", -1) + ONE +
                            string("t") + ONE + struct.pack(">iq", 0, 1) + string(note))
-    run("consume t -g new --jq .+1 --to out")
-    assert "group 'old' has run" in run.said, run.said
+    run("consume t -g new --jq .+1 --to out", 4)
+    assert "group 'old' runs this stage" in run.said, run.said
 
 
-def test_a_new_group_warns_only_of_a_twin_and_of_every_repeat(root):
+def test_only_a_twin_is_refused_and_nothing_repeats(root):
     rand = random.Random(SEED)
     for run in Shell(root), Shell(root, served=True):
         run("topics create t -p 4")
@@ -123,12 +128,10 @@ def test_a_new_group_warns_only_of_a_twin_and_of_every_repeat(root):
         for n in range(25):
             run(f"produce t -p {rand.randrange(4)} --value {n}")
             partition, tag, target = stage = rand.randrange(4), rand.choice("ab"), rand.choice("xy")
-            before = run(f"consume {target}", None)
-            run(f"consume t -g g{n} -p {partition} --jq '[$tag, .]' --arg tag {tag} --to {target}")
-            warned = "twice" in run.said
-            after = run(f"consume {target}")
-            repeats = len(after) - len(set(after)) > len(before) - len(set(before))
-            equal((SEED, n, warned), (SEED, n, repeats or stage in stages))
+            run(f"consume t -g g{n} -p {partition} --jq '[$tag, .]' --arg tag {tag} --to {target}",
+                4 if stage in stages else 0)
+            results = run(f"consume {target}")
+            equal((SEED, n, len(results)), (SEED, n, len(set(results))))
             stages.add(stage)
 
 

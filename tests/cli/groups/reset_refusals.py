@@ -82,11 +82,14 @@ def test_a_stage_with_state_is_not_rewound(root):
         stage = "consume t -g g -J --to out --state state --exec 'sh count.sh'"
         run("produce t", text="x\n" * 2)
         run(stage)
-        for where in "--to-earliest", "--shift-by -1", "--to 1h -y":
-            run(f"reset-offsets -g g -t t {where}", 4)
+        run("reset-offsets -g g -t t --to-earliest")
+        assert "--execute would be refused" in run.said, run.said
+        for where in "--shift-by -1 --force", "--to 1h":
+            run(f"reset-offsets -g g -t t {where} -y", 4)
         equal(offsets(run), [2])
-        follow_hint(run, "afresh")
-        equal((offsets(run), run("topics list")), ([0], ["out", "t"]))
+        assert "--rebuild" in run.said, run.said
+        run("reset-offsets -g g --rebuild --discard -y")
+        equal((offsets(run), run("consume out state")), ([0], []))
         run(stage)
         run("topics alter state -c cleanup.policy=compact,delete")
         run("topics trim state -o end -y")

@@ -49,12 +49,12 @@ for place in "-d$D" "-b$b"; do
 	spool groups delete g "$place" --if-exists -q
 	run spool consume t "$place" -g g --to results
 	expect_status 0
-	! grep 'had to be created' err || fail 'no results are missing'
 	spool topics delete results "$place" -y
 	echo new | spool produce t "$place"
 	run spool consume t "$place" -g g --to results
-	expect_status 0
-	expect_err_has "topic 'results' had to be created"
+	expect_status 4
+	expect_err_has "'results', which was deleted since"
+	spool reset-offsets "$place" -g g --all-topics --to-current --execute >/dev/null
 	run spool consume t "$place" -g g --to results
 	expect_ok
 	spool topics delete results "$place" -y
@@ -75,8 +75,8 @@ for place in "-d$D" "-b$b"; do
 	spool topics delete late late.state "$place" -y
 	echo new | spool produce t "$place"
 	run "$@"
-	expect_err_has "topic 'late' had to be created" "'late.state' is new"
-	spool topics delete late late.state "$place" -y
+	expect_status 4
+	expect_err_has "'late', which was deleted since"
 	spool groups delete placed sink "$place" -q
 done
 stop_broker
@@ -93,4 +93,5 @@ spool consume t -d "$D" -g g --to results
 spool topics trim t -d "$D" -o end -y -q
 spool topics delete results -d "$D" -y
 run spool consume t -d "$D" -g g --to results
-expect_err_has "topic 'results' had to be created"
+expect_status 4
+expect_err_has "'results', which was deleted since"

@@ -56,8 +56,8 @@ def test_resets(root):
         assert "group 't' has stored" in db.load("t", status=4, group="new")
 
         db.sql("drop table t; create table t (n integer)")
-        assert "was recreated" in db.load("t", status=4)
-        db("reset-offsets -g t -t t --to-earliest --execute")
+        assert "was recreated" in db.load("t", status=4), db.said
+        db("reset-offsets -g t --rebuild --discard --execute")
         equal((db.load("t"), rows(db)), ("", [1, 2, 3]))
 
 
