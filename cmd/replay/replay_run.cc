@@ -441,6 +441,7 @@ Result<ReplayAttempt::Outcome> ReplayCommand::attempt() {
   counters.give_back_pending();  // by an earlier attempt
   RecordDecoder decoder(std::move(serdes), filter_, read.group.bad_records, counters);
   decoder.is_compacted = compacted_topics_of(*ends.backend);
+  decoder.needs_json = sink_needs_json(read);
   ReplaySources sources(ends, read, tally_, progress_);
   TRY_ASSIGN(ReplayAttempt::Outcome outcome,
              options_.to_target() ? store(sources, decoder) : print(sources, decoder));

@@ -3,9 +3,32 @@
 #include <fmt/format.h>
 
 #include "base/job_fault.h"
+#include "engine/consume/consume_options.h"
+#include "format/jq/program_facts.h"
 #include "format/json_type.h"
 
 namespace spool {
+
+bool needs_json_value(const JsonQuery& query) {
+  return parses_value(query) && !query.uses("$value");
+}
+
+bool sink_needs_json(const ConsumeOptions& options) {
+  const JobOptions& job = options.group;
+  const auto parses = [](const auto&... queries) {
+    return ((queries && needs_json_value(*queries)) || ...);
+  };
+  if (const auto& totals = job.aggregate) {
+    if (parses(totals->reduce, totals->jq, totals->times.timestamp_from) ||
+        std::ranges::any_of(totals->keys, needs_json_value, &KeyPart::query) ||
+        std::ranges::any_of(totals->measures, needs_json_value, &Measure::query))
+      return true;
+    if (totals->gives_totals()) return false;
+  }
+  // A program has rules of its own, and the other options then read its results.
+  if (job.has_command() || job.jq) return false;
+  return (job.to_table && !options.jq) || parses(job.shape.key_from, job.shape.timestamp_from);
+}
 
 Result<void> decode_in_place(schema::Serde* serde, std::string_view topic, const RecordView& record,
                              std::optional<std::string_view>& data, std::string& json) {
@@ -40,8 +63,7 @@ Result<bool> RecordDecoder::selects(const FetchedRecord& stored) {
 bool RecordDecoder::is_ignorable_blank(const TopicPartition& at) const {
   const bool blames_value = bad_.skip_cause == RecordCounters::Cause::kNotJson ||
                             bad_.skip_cause == RecordCounters::Cause::kNoObject;
-  return blames_value && is_compacted && decoded_->value && is_blank_value(*decoded_->value) &&
-         !is_compacted(at.topic);
+  return blames_value && has_droppable_blank(at);
 }
 
 /// Returns the error of the bad record, with its partition, its offset and a hint.

@@ -17,6 +17,8 @@
 
 namespace spool {
 
+struct ConsumeOptions;
+
 /// Call select() for each record that is to be delivered: it counts the record, and applies the
 /// BadRecordPolicy. To test a record without counting it, as a search or a worker thread does, call
 /// selects() for a yes or no, or decide() to tell bad records from filtered ones.
@@ -36,6 +38,8 @@ class RecordDecoder {
   /// If set, a blank value on which --jq or `--csv '*'` fails is filtered out, unless this is true
   /// for its topic. Otherwise such a record is bad, so a worker thread leaves it to its caller.
   IsCompacted is_compacted;
+  /// The sink parses each value as JSON, so a blank one is filtered out by the same rule.
+  bool needs_json = false;
 
   /// The result of select(), valid until the decoder's next call. Both pointers are null if the
   /// record is filtered out or skipped. Otherwise one is set, and the record is counted as read.
@@ -87,10 +91,16 @@ class RecordDecoder {
  private:
   [[nodiscard]] Result<Verdict> verdict_of(RecordFilter::Outcome outcome,
                                            const TopicPartition& at) {
-    if (outcome) return *outcome ? Verdict::kWanted : Verdict::kFiltered;
+    if (outcome)
+      return *outcome && !(needs_json && has_droppable_blank(at)) ? Verdict::kWanted
+                                                                  : Verdict::kFiltered;
     if (outcome.error().why.code == Errc::kUsage) return fail(outcome.error().why);
     bad_ = std::move(outcome.error());
     return is_ignorable_blank(at) ? Verdict::kFiltered : Verdict::kBad;
+  }
+  [[nodiscard]] bool has_droppable_blank(const TopicPartition& at) const {
+    return is_compacted && decoded_->value && is_blank_value(*decoded_->value) &&
+           !is_compacted(at.topic);
   }
   [[nodiscard]] bool is_ignorable_blank(const TopicPartition& at) const;
   [[nodiscard]] Result<void> apply_check(const FetchedRecord& stored) const;
@@ -110,6 +120,11 @@ class RecordDecoder {
   std::string value_;
   BadRecord bad_ = {};  ///< This explains the last Verdict::kBad or Verdict::kUnknown.
 };
+
+/// Returns whether the query fails on a blank value. One with $value may provide for that itself.
+[[nodiscard]] bool needs_json_value(const JsonQuery& query);
+/// Returns RecordDecoder::needs_json for a job. The paths of --to-file are left to their store.
+[[nodiscard]] bool sink_needs_json(const ConsumeOptions& options);
 
 /// Decodes the key or the value of a `record` of `topic` with the schema codec `serde`. `data` is
 /// that key or value. The decoded text goes into `json`, and `data` then points at it. Does nothing

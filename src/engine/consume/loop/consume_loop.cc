@@ -141,6 +141,7 @@ void ConsumeLoop::wait() {
 
 Result<void> ConsumeLoop::open(const Job& job) {
   decoder_.is_compacted = compacted_topics_of(backend_);
+  decoder_.needs_json = sink_needs_json(options_);
   TRY_ASSIGN(sink_, job.make_sink(context_));
   if (!sink_) {
     sink_ = make_stdout_sink(context_);
