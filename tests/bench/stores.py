@@ -8,6 +8,7 @@ Options and output are those of run.py. Needs PostgreSQL, sqlite3 and zstd. The 
 
 import contextlib
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -70,6 +71,32 @@ class Stores(search.Search):
             yield self.row(f"{name}-{kind}", "ms", *times, "ratio", 2)
         yield self.row(f"{name}-memory", "MB", measure(self.peak, self.job(*target)) / run.MB, 0, "most", MEMORY_MB)
 
+    def shapes(self, name, db, client, server_ms):
+        """The cost of optional fields, of their order, and of updates, each beside plainer records."""
+        def cost(key, lines):
+            topic = os.path.basename(self.fresh("shape"))
+            Path(self.path("shape.json")).write_text("".join(f"{{{line}}}\n" for line in lines), "ascii")
+            self.seconds([self.spool, "-q", "produce", topic, self.path("shape.json")])
+
+            def measure():
+                self.output([*client, f"drop table if exists s; create table s (id int{key}, {' int, '.join(wide)} int)"])
+                before = server_ms()
+                return self.cpu_ms([self.spool, "consume", topic, "-g", os.path.basename(self.fresh("job")),
+                                    "--to-table", "s", "--db", db]) + server_ms() - before
+            return measure
+
+        self.prepare()
+        rng, rows, wide = random.Random(1), range(self.count // 5), [f"c{n}" for n in range(40)]
+        for kind, key in ("append", ""), ("keyed", " primary key"):
+            absent, null = (cost(key, (f'"id":{n},"c0":1' + rng.choice([',"c1":2', end]) for n in rows))
+                            for end in ("", ',"c1":null'))
+            yield self.row(f"{name}-{kind}-optional", "ms", *self.turns(3, absent, null), "ratio", 1.5)
+        backward, forward = (cost("", [",".join(f'"{c}":1' for c in order)] * len(rows)) for order in (wide[::-1], wide))
+        yield self.row(f"{name}-field-order", "ms", *self.turns(3, backward, forward), "ratio", 1.25)
+        many, few = (cost(" primary key", (f'"id":{n % 10},"c0":{n}' for n in some))
+                     for some in (rows, rows[:len(rows) // 10]))
+        yield self.row(f"{name}-tenfold-updates", "ms", *self.turns(3, many, few), "ratio", 12)
+
     def postgresql(self, name):
         def server_ms():
             """That of the backends which have ended."""
@@ -85,10 +112,12 @@ class Stores(search.Search):
             self.output([*client, "select pg_reload_conf()"])
             yield from self.tables(name, "postgresql://", client, f"\\copy t from {self.path('rows.csv')} csv",
                                    server_ms)
+            yield from self.shapes(name, "postgresql://", client, server_ms)
 
     def sqlite(self, name):
         db = self.path("shop.db")
         yield from self.tables(name, db, ["sqlite3", db], f".import --csv {self.path('rows.csv')} t", lambda: 0)
+        yield from self.shapes(name, db, ["sqlite3", db], lambda: 0)
 
     def files(self, name):
         def measure(how, pattern):

@@ -47,6 +47,8 @@ std::string without_record_text(Errc kind, std::string_view text) {
   if (has_details) rest.remove_prefix(2);
   if (rest.starts_with("--"))
     out.append(rest.substr(0, rest.find_first_not_of("-abcdefghijklmnopqrstuvwxyz"))) += ": ";
+  if (rest.starts_with("table '") && rest.contains(kHasNoColumn))
+    return out + "the table has no column for a field";
   if (kind == Errc::kTooLarge) return out + "record too large";
   if (kind == Errc::kCancelled) return out + "processing failed";
   return out + (position.empty() ? "bad input" : "bad record");

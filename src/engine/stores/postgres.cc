@@ -2,12 +2,12 @@
 /// signal can cancel them. It prepares only the unnamed statement, and sets only what ends with the
 /// transaction, because a pooler may give each transaction another session.
 
-#include <cstring>
+#include <array>
+#include <charconv>
 #include <poll.h>
 
 #include <fmt/format.h>
 
-#include "base/text_file.h"
 #include "engine/stores/postgres_connection.h"
 
 namespace spool {
@@ -26,9 +26,15 @@ constexpr const char* kPostgresDescribe = R"sql(
       case when relpersistence <> 'p' or exists (select from pg_partition_tree(c.oid)
         join pg_class p on p.oid = relid where p.relpersistence <> 'p') then 'u' end,
       case when relkind in ('r', 'p') and not relhasrules and not relrowsecurity then 'c' end,
-      (select 'g' from pg_constraint where conrelid = c.oid and conname = 'spool_adds_columns'))
-      as letters
-    from pg_class c where relkind in ('r', 'p', 'v', 'm', 'f') and c.oid = coalesce(
+      (select 'g' from pg_constraint where conrelid = c.oid and conname = 'spool_adds_columns'),
+      case when exists (select from pg_trigger where tgrelid = any(parts) and not tgisinternal)
+        then 't' end,
+      case when exists (select from pg_constraint where contype = 'f'
+        and (conrelid = any(parts) or confrelid = any(parts))) then 'f' end,
+      case when row_security_active(c.oid) then 'h' end) as letters
+    from pg_class c, lateral (select c.oid || array(select relid::oid from pg_partition_tree(c.oid)))
+      as tree (parts)
+    where relkind in ('r', 'p', 'v', 'm', 'f') and c.oid = coalesce(
       case when $1::text ~ '^(("([^"]|"")+"|[^\s."]+)(\.(?!$)|$)){1,2}$' then to_regclass($1) end,
       to_regclass(quote_ident($1)),
       case when $1 ~ '^[^.]+\.[^.]+$' then
@@ -39,6 +45,7 @@ constexpr const char* kPostgresDescribe = R"sql(
       when e.typoutput::text in ('int2out', 'int4out', 'int8out') then 'integer'
       when e.typoutput::text = 'numeric_out' then 'decimal'
       when e.typoutput::text = 'boolout' then 'boolean'
+      when e.typoutput::text = 'date_out' then 'date'
       when e.typoutput::text = 'timestamp_out' then 'timestamp'
       when e.typoutput::text = 'timestamptz_out' then 'timestamptz'
       when e.typcategory in ('S', 'V') or e.typoutput::text ~
@@ -46,7 +53,10 @@ constexpr const char* kPostgresDescribe = R"sql(
     concat(case when attnum = any((indkey::int2[])[0:indnkeyatts - 1]) then 'k' end,
       case when attgenerated <> '' then 'g' when (attnotnull or t.typnotnull) and not atthasdef
         and t.typdefault is null and attidentity = '' then 'n' end,
-      case when t.typcategory = 'A' then 'a' end),
+      case when t.typcategory = 'A' then 'a' end,
+      case when attidentity = 'a' then 'i' end,
+      case when atthasdef or t.typdefault is not null or attidentity <> '' then 'd' end,
+      case when strpos(col_description(attrelid, attnum), $2) > 0 then 'o' end),
     case when atthasdef then pg_get_serial_sequence(name, attname) end
   from found join pg_attribute on attrelid = found.oid join pg_type t on t.oid = atttypid
     left join pg_type base on base.oid = t.typbasetype
@@ -67,9 +77,10 @@ constexpr const char* kPostgresNewName = R"sql(
 /// Appends a value in the text format of COPY.
 void append_copy_value(const SqlValue& value, std::string& out) {
   const auto is_special = [](char c) { return c == '\\' || static_cast<unsigned char>(c) < ' '; };
-  if (value.kind == SqlValue::Kind::kNull) {
+  if (!value.has_text()) {
     out += "\\N";
-  } else if (std::ranges::none_of(value.text, is_special)) {
+  } else if (value.kind == SqlValue::Kind::kNumber ||
+             std::ranges::none_of(value.text, is_special)) {
     out += value.text;
   } else {
     for (const char c : value.text)
@@ -118,7 +129,7 @@ class PostgresDatabase final : public Database, private PostgresConnection {
  public:
   Result<void> open(const std::string& url) {
     rows_max = 64;
-    has_types = true;
+    has_types = keeps_row_versions = true;
     before_values = "overriding system value ";
     return load(url);
   }
@@ -128,11 +139,11 @@ class PostgresDatabase final : public Database, private PostgresConnection {
     if (connection_ == nullptr) TRY(begin_session());
     texts_.clear();
     for (const SqlValue& value : values) {
-      if (value.text.find('\0') != std::string::npos) {
+      if (value.has_text() && value.text.contains('\0')) {
         blamed = role.items;
         return fail(Errc::kInvalid, "PostgreSQL cannot store the character \\u0000");
       }
-      texts_.push_back(value.kind == SqlValue::Kind::kNull ? nullptr : value.text.c_str());
+      texts_.push_back(value.has_text() ? value.text.c_str() : nullptr);
       unflushed_ += value.text.size() + sizeof(std::int32_t);
     }
     if (sql != prepared_) {
@@ -170,14 +181,15 @@ class PostgresDatabase final : public Database, private PostgresConnection {
     return out;
   }
 
-  Result<void> copy(const std::string& target, std::span<const SqlValue> values,
-                    std::span<const std::size_t> items, bool has_keys) override {
+  Result<void> copy(const std::string& target, std::span<const std::size_t> columns,
+                    std::span<const TableRow> rows, std::span<const std::size_t> items,
+                    bool presumes_new) override {
     TRY(sync());
     TRY(sent(PQexitPipelineMode(connection_)));
     TRY(sent(PQsendQuery(connection_, fmt::format("copy {} from stdin", target).c_str())));
     TRY_ASSIGN(Answer answer, next_answer());
     if (PQresultStatus(answer.get()) == PGRES_COPY_IN) {
-      TRY(send_copy_rows(values, values.size() / items.size()));
+      TRY(send_copy_rows(columns, rows));
       TRY_ASSIGN(answer, next_answer());
     }
     TRY_ASSIGN(const Answer end, next_answer());
@@ -186,9 +198,7 @@ class PostgresDatabase final : public Database, private PostgresConnection {
     const std::size_t line = copy_line_in(field(answer.get(), PG_DIAG_CONTEXT));
     blamed = line >= 1 && line <= items.size() ? ItemRange{items[line - 1], items[line - 1] + 1}
                                                : ItemRange{items.front(), items.back() + 1};
-    if (has_keys && field(answer.get(), PG_DIAG_SQLSTATE) == "23505")
-      return fail(Errc::kExists, "PostgreSQL: the row exists");
-    return error_of(answer.get());
+    return statement_error(answer.get(), presumes_new);
   }
 
   Result<void> scan(const std::string& select, const OnRow& on_row) override {
@@ -211,12 +221,22 @@ class PostgresDatabase final : public Database, private PostgresConnection {
   }
 
   Result<std::optional<SqlTable>> describe(const std::string& table) override {
-    TRY_ASSIGN(const Rows rows, query(kPostgresDescribe, {{table}}));
+    TRY_ASSIGN(const Rows rows, query(kPostgresDescribe, {{table}, {kOwnColumnComment}}));
     return described_table(rows);
   }
   Result<std::string> name_of_new(const std::string& table) override {
     TRY_ASSIGN(const Rows rows, query(kPostgresNewName, {{table}}));
     return rows.at(0).at(0);
+  }
+  std::string_view objection_to(std::string_view column_name) const override {
+    constexpr std::size_t kNameBytesMax = 63;
+    constexpr auto kSystemColumns =
+        std::to_array<std::string_view>({"cmax", "cmin", "ctid", "tableoid", "xmax", "xmin"});
+    if (column_name.empty() || column_name.contains('\0'))
+      return "a name cannot be empty, or have the character \\u0000";
+    if (column_name.size() > kNameBytesMax) return "PostgreSQL's names have at most 63 bytes";
+    return std::ranges::contains(kSystemColumns, column_name) ? "PostgreSQL reserves that name"
+                                                              : "";
   }
   Result<void> exclude_others() override {
     return send("lock table spool_positions in share row exclusive mode", {}, {});
@@ -225,6 +245,20 @@ class PostgresDatabase final : public Database, private PostgresConnection {
     TRY(send("begin", {}, {}));
     TRY(send("set local lock_timeout = '5s'", {}, {}));
     return send("set local idle_in_transaction_session_timeout = '60s'", {}, {});
+  }
+  Result<void> ignore_foreign_keys(bool ignores) override {
+    TRY(sync());
+    auto done = query(
+        fmt::format("set local session_replication_role = {}", ignores ? "replica" : "default"));
+    if (done) return {};
+    if (done.error().code != Errc::kDenied) return fail(done.error());
+    return fail(Errc::kDenied,
+                "this user may not switch off foreign keys, which would lose or refuse rows of "
+                "--from-table",
+                {"drop the foreign keys from and to this table, or connect as a superuser",
+                 "on PostgreSQL 15 or later, as a superuser, run: grant set on parameter "
+                 "session_replication_role to " +
+                     user_});
   }
   Result<void> check_deferred() override {
     TRY(send("set constraints all immediate", {}, {}));
@@ -264,12 +298,13 @@ class PostgresDatabase final : public Database, private PostgresConnection {
     return out;
   }
 
-  Result<void> send_copy_rows(std::span<const SqlValue> values, std::size_t width) {
-    while (!values.empty()) {
-      for (copied_.clear(); !values.empty() && copied_.size() < kPostgresFlushBytes;
-           values = values.subspan(width)) {
-        for (const SqlValue& value : values.first(width)) {
-          append_copy_value(value, copied_);
+  Result<void> send_copy_rows(std::span<const std::size_t> columns,
+                              std::span<const TableRow> rows) {
+    while (!rows.empty()) {
+      for (copied_.clear(); !rows.empty() && copied_.size() < kPostgresFlushBytes;
+           rows = rows.subspan(1)) {
+        for (const std::size_t column : columns) {
+          append_copy_value(rows.front()[column], copied_);
           copied_ += '\t';
         }
         copied_.back() = '\n';
@@ -282,10 +317,28 @@ class PostgresDatabase final : public Database, private PostgresConnection {
 
   Result<void> check(PGresult* answer, const StatementRole& role) const {
     const ExecStatusType status = PQresultStatus(answer);
-    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) return error_of(answer);
-    if (std::size_t rows = 0; number(PQcmdTuples(answer), rows) && rows < role.new_rows)
-      return fail(Errc::kExists, "PostgreSQL: the row exists");
-    return {};
+    if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) return {};
+    return statement_error(answer, role.presumes_new);
+  }
+  /// Returns error_of(), and says whether a row may be at fault.
+  Unexpected statement_error(const PGresult* answer, bool presumes_new) const {
+    const std::string_view state = field(answer, PG_DIAG_SQLSTATE);
+    const std::string_view function = field(answer, PG_DIAG_SOURCE_FUNCTION);
+    const auto is = [&](auto... prefixes) { return (state.starts_with(prefixes) || ...); };
+    if (presumes_new && is("23505")) return fail(Errc::kExists, "PostgreSQL: the row exists");
+    Error error = Result<void>(error_of(answer)).error();
+    // A sequence of bigint fails only in the cast for its narrower column.
+    const bool overflows = is("22003") && (function == "int84" || function == "int82") &&
+                           !field(answer, PG_DIAG_CONTEXT).contains("PL/pgSQL");
+    if (is("2200H") || overflows)
+      return fail(Errc::kIo, error.context + "; a sequence or a default is exhausted",
+                  {"change the column and its sequence to bigint, or restart the sequence"});
+    // A policy refuses a row with the code of a missing right.
+    if (is("42501") && function == "ExecWithCheckOptions") error.code = Errc::kIo;
+    // No row causes a missing partition, a lack of resources, a timeout or damage.
+    if (error.code == Errc::kIo && !is("23514", "53", "54", "57", "58", "XX001", "XX002"))
+      error.subject = kMaybeRowFault;
+    return fail(error);
   }
 
   std::string prepared_;               ///< This is the SQL of the unnamed statement.

@@ -24,8 +24,12 @@ struct StoreItem {
   bool has_key = false;
   bool is_tombstone = false;
   bool is_unordered = false;  ///< It has no key, and its topic has several partitions.
-  bool is_new = false;        ///< Its row must not exist yet, as that of a first total.
-  std::vector<std::string> json_nulls = {};     ///< These are the values of kJsonNullHeader.
+  bool is_new = false;       ///< Its row must not exist yet, as that of a first total.
+  bool is_captured = false;  ///< It comes from `produce --from-table`.
+  bool is_whole = false;     ///< Its row clears those columns of spool that it lacks.
+  bool is_version = false;   ///< It replaces its key's earlier record, so it must not be appended.
+  std::vector<std::string> json_nulls = {};    ///< These are the values of kJsonNullHeader.
+  std::vector<std::string> json_strings = {};  ///< These are the values of spool.json-string.
   std::shared_ptr<const HeldRecord> held = {};  ///< for a program that runs once it has its state
 };
 /// It names a column whose null is JSON's and not SQL's, which the row itself cannot show.

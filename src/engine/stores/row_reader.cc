@@ -1,58 +1,53 @@
 #include "engine/stores/row_reader.h"
 
-#include <strings.h>
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/job_fault.h"
+#include "base/shell_words.h"
 #include "engine/consume/record_filter.h"
+#include "engine/health/record_errors.h"
 #include "engine/stores/new_columns.h"
 #include "format/escapes.h"
 
 namespace spool {
 namespace {
 
+/// Records whose fields are the keys of a map must not fill the memory with names.
+constexpr std::size_t kKnownFieldsMax = 10'000;
+
 void skip_json_blanks(std::string_view& json) {
   while (!json.empty() && (json[0] == ' ' || json[0] == '\n' || json[0] == '\r' || json[0] == '\t'))
     json.remove_prefix(1);
 }
 
-/// spool has chosen the type of such a column, so the database must not convert "007" or 1 for it.
-Result<void> check_chosen_type(std::string_view json, const SqlColumn& column) {
-  const bool is_number = json[0] == '-' || is_digit(json[0]);
-  if (json[0] == 'n' || column.is_array ||
-      (column.type == SqlColumn::Type::kBoolean
-           ? json[0] == 't' || json[0] == 'f'
-           : column.type != SqlColumn::Type::kDecimal || is_number))
-    return {};
-  return fail(
-      Errc::kInvalid,
-      fmt::format("the field {} has another JSON type than its column", in_quotes(column.name)),
-      {"convert it with --jq, or change the column's type to text, which takes any value"});
-}
-
 }  // namespace
 
-RowReader::RowReader(std::string name, const SqlTable& table, bool has_jq)
-    : table_(std::move(name)), columns_(table.columns), has_jq_(has_jq), grows_(table.grows) {
-  for (const SqlColumn& column : columns_)
-    key_shape_ += column.is_key ? '1' : '0';
-  first_key_ = key_shape_.find('1');
-  takes_record_key_ = has_primary_key() && key_shape_.rfind('1') == first_key_ &&
-                      columns_[first_key_].name == kRecordKeyColumn.name;
+RowReader::RowReader(const Database& db, const SqlTable& table, std::string name, bool has_jq)
+    : db_(db), table_(table), name_(std::move(name)), has_jq_(has_jq) {
+  for (std::size_t i = 0; i < columns_.size(); ++i)
+    if (columns_[i].is_key) keys_.push_back(i);
+  takes_record_key_ = keys_.size() == 1 && columns_[keys_[0]].name == kRecordKeyColumn.name;
 }
 
-Result<void> RowReader::read_row(std::string_view& json, TableRow& out) {
+Result<void> RowReader::read_row(const StoreItem& item, std::string_view& json, TableRow& out) {
   skip_json_blanks(json);
   const std::string_view whole = json;
   if (!json.starts_with('{') || !take_json_members(json, members_) || members_.empty())
     return no_object(whole);
   skip_json_blanks(json);
-  TRY(read_members(out));
-  // There, a row replaces the earlier one, so that no column keeps an outdated value.
-  for (std::size_t i = 0; grows_ && i < columns_.size(); ++i)
-    if (!columns_[i].is_key && !columns_[i].is_generated && std::exchange(out.shape[i], '1') == '0')
-      out.values[i] = {"null", SqlValue::Kind::kNull};
+  TRY_ASSIGN(const std::size_t count, read_members(out));
+  if (count == 0 && !table_.grows)
+    return fail(Errc::kInvalid, "the row has only fields for generated columns");
+  if (columns_.empty())
+    return fail(Errc::kInvalid, "the row has only nulls, but a new table needs a value for a type");
+  if (takes_record_key_ && !json.empty())
+    return fail(Errc::kInvalid, "the record has several rows, but its key stores only one");
+  if (takes_record_key_ && item.has_key) out[keys_[0]] = {item.name};
+  if (!item.json_nulls.empty() || !item.json_strings.empty()) restore_marked_json(item, out);
+  for (std::size_t i = 0; item.is_whole && i < columns_.size(); ++i)
+    if (columns_[i].is_own && !columns_[i].is_key && !out[i].is_given())
+      out[i].kind = SqlValue::Kind::kNull;
   return {};
 }
 
@@ -67,47 +62,93 @@ Unexpected RowReader::no_object(std::string_view json) const {
               {std::string(schema_hint(json))});
 }
 
-Result<void> RowReader::read_members(TableRow& out) {
-  out.values.resize(columns_.size());
-  out.shape.assign(columns_.size(), '0');
-  std::size_t likely = 0;
-  for (const JsonMember& member : members_) {
-    const auto found = find_column(member.name, likely);
-    // Null has no type, so its column comes with the first other value.
-    if (!found && grows_ && member.value == "null") continue;
-    TRY_ASSIGN(const std::size_t index, found);
-    likely = index + 1;
-    const SqlColumn& column = columns_[index];
-    if (column.is_generated) continue;
-    if (std::exchange(out.shape[index], '1') == '1')
-      return fail(Errc::kInvalid,
-                  fmt::format("two fields name the column {}", in_quotes(column.name)));
-    if (grows_) TRY(check_chosen_type(member.value, column));
-    TRY(convert_json(member.value, column, out.values[index]));
+/// Later records probably have the field too, so no hint may offer to skip them.
+Unexpected RowReader::no_column(std::string_view quoted) const {
+  std::string field;
+  assign_json_string(quoted, field);
+  Error error{.code = Errc::kInvalid,
+              .context = fmt::format("table '{}' {} {}", name_, kHasNoColumn, in_quotes(field)),
+              .subject = std::string(kExpressionFault)};
+  const std::string_view objection = db_.objection_to(field);
+  if (!objection.empty()) {
+    error.context += fmt::format(": {}", objection);
+  } else if (table_.grows) {
+    error.context += fmt::format(": spool adds none beyond {} columns", kGrownColumnsMax);
   }
-  if (out.shape.find('1') != out.shape.npos || (grows_ && !columns_.empty())) return {};
-  return fail(Errc::kInvalid, "the row has only fields for generated columns");
+  const std::string drop = fmt::format("del(.{})", quoted);
+  error.hints = {objection.empty() ? "add the column, and run it again"
+                                   : "to rename the field, add --jq " +
+                                         shell_word(fmt::format(".NAME = .{} | {}", quoted, drop)),
+                 "to drop the field, add --jq " + shell_word(drop)};
+  return fail(error);
 }
 
-/// Fields tend to come in the order of the columns, so `likely` is tried first. A name that differs
-/// only in case is the last resort.
-Result<std::size_t> RowReader::find_column(std::string_view quoted, std::size_t likely) {
-  std::string_view name = quoted.substr(1, quoted.size() - 2);
-  if (std::ranges::find(name, '\\') != name.end()) {
-    assign_json_string(quoted, name_);
-    name = name_;
+void RowReader::clear(TableRow& out) const {
+  out.resize(columns_.size());
+  for (SqlValue& value : out)
+    value.kind = SqlValue::Kind::kMissing;
+}
+
+/// Returns the count of columns that `members_` give.
+Result<std::size_t> RowReader::read_members(TableRow& out) {
+  clear(out);
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const JsonMember& member = members_[i];
+    const std::size_t index = column_of(i);
+    // Null has no type, so its column comes with the first other value.
+    if (index == kNoColumn && table_.grows && member.value == "null") continue;
+    if (index == kNoColumn) return no_column(member.name);
+    const SqlColumn& column = columns_[index];
+    if (column.is_generated) continue;
+    if (out[index].is_given())
+      return fail(Errc::kInvalid,
+                  fmt::format("two fields name the column {}", in_quotes(column.name)));
+    TRY(convert_json(member.value, column, out[index]));
+    ++count;
   }
-  if (likely < columns_.size() && columns_[likely].name == name) return likely;
+  return count;
+}
+
+/// Gives the columns that the record's headers name their JSON as it is written.
+void RowReader::restore_marked_json(const StoreItem& item, TableRow& out) {
+  std::string field;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const auto& [quoted, json] = members_[i];
+    const std::size_t index = column_of(i);
+    if (index == kNoColumn || !out[index].is_given()) continue;
+    const SqlColumn& column = columns_[index];
+    const bool is_string =
+        json[0] == '"' && column.type == SqlColumn::Type::kJson && !column.is_array;
+    if (!is_string && json != "null") continue;
+    assign_json_string(quoted, field);
+    if (std::ranges::contains(is_string ? item.json_strings : item.json_nulls, field))
+      out[index] = {std::string(json)};
+  }
+}
+
+/// Returns the column for that index of `members_`, or kNoColumn.
+std::size_t RowReader::column_of(std::size_t member) {
+  const std::string_view quoted = members_[member].name;
+  if (member >= last_fields_.size()) last_fields_.resize(member + 1);
+  const Fields::value_type*& last = last_fields_[member];
+  if (last != nullptr && last->first == quoted) return last->second;
+  auto found = fields_.find(quoted);
+  if (found == fields_.end() && fields_.size() >= kKnownFieldsMax) return find_column(quoted);
+  if (found == fields_.end()) found = fields_.emplace(quoted, find_column(quoted)).first;
+  last = &*found;
+  return found->second;
+}
+
+/// A name that differs only in case is the last resort.
+std::size_t RowReader::find_column(std::string_view quoted) const {
+  std::string name;
+  assign_json_string(quoted, name);
   auto column = std::ranges::find(columns_, name, &SqlColumn::name);
   if (column == columns_.end())
-    column = std::ranges::find_if(columns_, [&](const SqlColumn& c) {
-      return c.name.size() == name.size() &&
-             ::strncasecmp(c.name.data(), name.data(), name.size()) == 0;
-    });
-  if (column != columns_.end()) return static_cast<std::size_t>(column - columns_.begin());
-  return fail(Errc::kInvalid,
-              fmt::format("table '{}' has no column for the field {}", table_, in_quotes(name)),
-              {"add the column, or drop the field with --jq 'del(.FIELD)'"});
+    column = std::ranges::find(columns_, folded_name(name),
+                               [](const SqlColumn& c) { return folded_name(c.name); });
+  return column == columns_.end() ? kNoColumn : static_cast<std::size_t>(column - columns_.begin());
 }
 
 /// Returns the payload if `members_` are those of an envelope, and not of the primary key.
@@ -122,47 +163,52 @@ std::optional<std::string_view> RowReader::payload() const {
 }
 
 bool RowReader::read_key(std::string_view key, TableRow& out) {
+  clear(out);
   if (takes_record_key_) {
-    out.values.resize(columns_.size());
-    out.shape = key_shape_;
-    set_record_key(key, out);
+    out[keys_[0]] = {std::string(key)};
     return true;
   }
-  if (!has_primary_key() || key.empty()) return false;
+  if (keys_.empty() || key.empty()) return false;
   const auto scan = [this](std::string_view json) {
     return take_json_members(json, members_) && json.empty();
   };
   const bool is_json = scan(key);
   if (const auto inner = is_json ? payload() : std::nullopt) (void)scan(key = *inner);
-  if (is_json && key.starts_with('{')) return read_members(out) && out.shape == key_shape_;
-  if (key_shape_.rfind('1') != first_key_) return false;
-  out.values.resize(columns_.size());
-  out.shape = key_shape_;
-  SqlValue& value = out.values[first_key_];
+  if (is_json && key.starts_with('{'))
+    return read_members(out).value_or(0) == keys_.size() &&
+           std::ranges::all_of(keys_, [&](std::size_t i) { return out[i].is_given(); });
+  if (keys_.size() > 1) return false;
+  SqlValue& value = out[keys_[0]];
   const bool is_value = is_json && (key[0] == '"' || key[0] == '-' || is_digit(key[0]));
-  if (is_value) return convert_json(key, columns_[first_key_], value).has_value();
+  if (is_value) return convert_json(key, columns_[keys_[0]], value).has_value();
   value.text = key;
-  return convert_text(columns_[first_key_], value).has_value();
+  return convert_text(columns_[keys_[0]], value).has_value();
 }
 
 bool RowReader::is_row_of_key(const TableRow& row, const TableRow& key) const {
-  for (std::size_t i = first_key_; i < columns_.size(); ++i) {
-    if (!columns_[i].is_key) continue;
-    if (!row.has(i) || row.values[i].text != key.values[i].text) return false;
+  return std::ranges::all_of(keys_, [&](std::size_t i) {
     // In an SQLite column without a type, "7" is not 7.
-    if (columns_[i].type == SqlColumn::Type::kUntyped && row.values[i].kind != key.values[i].kind)
-      return false;
-  }
-  return true;
+    return row[i].is_given() && row[i].text == key[i].text &&
+           (columns_[i].type != SqlColumn::Type::kUntyped || row[i].kind == key[i].kind);
+  });
+}
+
+std::optional<std::size_t> RowReader::take_key_hash(std::string_view& json) {
+  skip_json_blanks(json);
+  if (!json.starts_with('{') || !take_json_members(json, members_)) return std::nullopt;
+  std::optional<std::size_t> out;
+  for (std::size_t i = 0; i < members_.size(); ++i)
+    if (const std::size_t index = column_of(i); index != kNoColumn && columns_[index].is_key)
+      out = out.value_or(0) + std::hash<std::string_view>()(members_[i].value) * (2 * index + 1);
+  return out;
 }
 
 std::string RowReader::primary_key_text(const TableRow* row) const {
   std::vector<std::string> parts;
-  for (std::size_t i = 0; i < columns_.size(); ++i) {
-    if (!columns_[i].is_key) continue;
+  for (const std::size_t i : keys_) {
     parts.push_back(columns_[i].name);
     if (row != nullptr)
-      parts.back() += row->has(i) ? "=" + in_quotes(row->values[i].text) : " is generated";
+      parts.back() += (*row)[i].is_given() ? "=" + in_quotes((*row)[i].text) : " is generated";
   }
   return fmt::format("({})", fmt::join(parts, ", "));
 }

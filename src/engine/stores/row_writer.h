@@ -1,18 +1,15 @@
 #pragma once
-/// Applies records to a table, with the same effect as if each had a statement of its own.
-/// Statements are made from the database's own names alone; all text of a record is bound as a
-/// parameter, or is data of COPY.
-///
-/// Consecutive rows with the same columns form a run. A long run goes by COPY, which cannot update.
-/// So after the first row that exists already, rows with a primary key go by INSERT.
+/// Applies records to a table, with the same effect as if each had a statement of its own. A row
+/// with the whole primary key is inserted or updated, any other row is appended, and a tombstone
+/// deletes.
 
-#include <map>
 #include <string>
 #include <vector>
 
 #include "engine/stores/database.h"
 #include "engine/stores/record_store.h"
 #include "engine/stores/row_reader.h"
+#include "engine/stores/row_run.h"
 
 namespace spool {
 
@@ -25,72 +22,59 @@ struct RowHistory {
 class RowWriter {
  public:
   /// Borrows `db`. `name` is the value of --to-table.
-  RowWriter(Database& db, const SqlTable& table, const std::string& name, bool has_jq,
-            Reporter reporter);
+  RowWriter(Database& db, SqlTable table, const std::string& name, bool has_jq);
+  RowWriter(const RowWriter&) = delete;
+  RowWriter& operator=(const RowWriter&) = delete;
 
-  /// Returns whether it was made for a table with the same name and columns.
-  [[nodiscard]] bool fits(const SqlTable& table) const;
+  [[nodiscard]] const SqlTable& table() const { return table_; }
+  [[nodiscard]] RowReader& reader() { return reader_; }
 
+  /// Says how a row with its primary key is written.
+  enum class Method : std::uint8_t {
+    kUpsert,
+    /// By UPDATE, or else INSERT. That is slow, but an upsert also fails on the rules for a new row
+    /// if the row exists, and some tables take none.
+    kSteps,
+  };
   /// Applies a range of `items` in the open transaction, and waits for the database. After an
   /// error, the caller must roll that back, and `history` is unchanged:
   /// - With Errc::kInvalid, an item is bad, and Database::blamed may say which.
   /// - With Errc::kExists, the writer has changed its method, and the range is to be tried again.
-  [[nodiscard]] Result<void> apply(StoreItems items, ItemRange range);
+  [[nodiscard]] Result<void> apply(StoreItems items, ItemRange range, Method method);
   /// Returns whether the last apply() has sent anything, which a failure must then roll back.
-  [[nodiscard]] bool has_sent() const { return has_sent_; }
+  [[nodiscard]] bool has_sent() const { return run_.has_sent; }
+  /// Returns whether the last apply() may have failed in an upsert.
+  [[nodiscard]] bool has_upserted() const { return has_sent() && has_upserts_; }
   /// Fails like apply() for an item that is bad whatever the table holds. It sends nothing.
   [[nodiscard]] Result<void> check(const StoreItem& item);
 
   RowHistory history;
 
  private:
-  /// Says what a row does if its primary key is in the table.
-  enum class Method : std::uint8_t {
-    kAppend,  ///< It lacks the key, which the database generates, or the table has none.
-    kUpsert,
-    kWatch,  ///< Its record has no key, so an update is to be reported first.
-  };
-
-  [[nodiscard]] Result<void> apply_all(StoreItems items, ItemRange range);
+  [[nodiscard]] Result<void> apply_all(StoreItems items, ItemRange range, Method method);
   template <class Take>
   [[nodiscard]] Result<void> read_rows(const StoreItem& item, Take take);
+  [[nodiscard]] Result<void> check_primary_key(const StoreItem& item) const;
   [[nodiscard]] Result<void> read_tombstone(const StoreItem& item);
-  [[nodiscard]] Result<void> add_row(std::size_t index, const StoreItem& item);
+  [[nodiscard]] Result<void> add_row(std::size_t index, const StoreItem& item, Method method);
+  [[nodiscard]] Result<void> update_or_insert(std::size_t index);
   [[nodiscard]] Result<bool> update_row(std::size_t index);
   [[nodiscard]] Result<void> delete_row(std::size_t index);
-  /// Returns tests or assignments such as `"id" = $1` for the given columns of `row` that are in
-  /// the primary key, or for the others. It appends their parameters to `values`.
-  [[nodiscard]] std::vector<std::string> equations(const TableRow& row, bool of_key,
-                                                   std::vector<SqlValue>& values) const;
-  [[nodiscard]] Result<void> send_run();
-  [[nodiscard]] std::size_t rows_with_distinct_keys(std::size_t first, std::size_t most) const;
-  [[nodiscard]] std::string run_target() const;
-  [[nodiscard]] const std::string& insert_statement(std::size_t rows);
-  void warn_of_unordered_update();
+  /// Returns a test such as `"id" = $1` for the primary key of `row`, and appends its parameters.
+  [[nodiscard]] std::string key_test(const TableRow& row, std::vector<SqlValue>& values) const;
+  /// Sends the rows so far, for a statement that is to follow them.
+  [[nodiscard]] Result<void> end_run();
 
   Database& db_;
-  const std::string table_;  ///< This is the name as SQL.
-  const bool takes_copy_;
-  const Reporter reporter_;
+  const SqlTable table_;
   RowReader reader_;
+  RowRun run_{db_, table_};
+  std::vector<std::size_t> needed_;  ///< These columns are SqlColumn::is_needed.
   TableRow row_;
   TableRow key_;
   std::string other_key_;  ///< For messages, this is the first key of this run that has differed.
-
-  bool expects_updates_ = false;  ///< COPY has met an existing row.
-  bool has_warned_of_order_ = false;
-  bool has_sent_ = false;
-  bool has_copied_keys_ = false;  ///< The last apply() has sent rows with primary keys by COPY.
-
-  struct Run {
-    std::string shape;
-    Method method = Method::kAppend;
-    std::size_t width = 0;
-    std::vector<std::size_t> items;  ///< It has the item of each row.
-    /// It has `width` values for each row, and then spare ones, which keep their memory.
-    std::vector<SqlValue> values;
-    std::map<std::size_t, std::string> statements;  ///< These insert so many rows.
-  } run_;
+  bool has_upserts_ = false;
+  bool has_met_captured_ = false;  ///< Foreign keys may be switched off.
 };
 
 }  // namespace spool

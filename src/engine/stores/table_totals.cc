@@ -202,6 +202,8 @@ Result<StoreItem> TableTotals::row_of(const Aggregator::Total& total) const {
                 .has_key = total.key_members == "{",
                 .is_tombstone = !total.record.value,
                 .is_new = total.is_new};
+  // As in a topic of totals, a measure that the job has dropped must not keep an old value.
+  row.is_whole = !options_.totals_jq;
   row.name.back() = '}';
   if (row.has_key) row.name = *total.record.key;
   if (total.results == nullptr) return row;

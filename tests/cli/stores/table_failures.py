@@ -2,6 +2,7 @@
 # ctest: slow
 """Bad records of --to-table, tables that spool refuses, and what its messages advise."""
 
+import json
 import signal
 
 import search_path  # noqa: F401
@@ -93,6 +94,57 @@ def test_unlogged_table_and_missing_rights(db):
     db.sql(db.load("t", status=1).split("run: ")[1])
     equal(db.load("t"), "")
     equal(db.sql("table t"), ["1|1"])
+
+
+@on_both
+def test_other_rows_decide_what_is_bad(db):
+    """The error is none that only a row can cause."""
+    db.sql("""create table t (v text); create function check_v() returns trigger language plpgsql as
+                'begin perform new.v::tsquery; return new; end';
+              create trigger checks before insert on t for each row execute function check_v()""" if db.is_postgres else
+           "create table t (v text, k text as (json_extract(v, '$.k')))")
+    good, bad = '{"v":"1"}', '{"v":"a b"}'
+    db.feed("t", bad, bad)
+    assert "offset 0" in db.load("t", "--dead-letter bad", 1) and "--on-bad" not in db.said, db.said
+    db.feed("t", good, bad)
+    assert "offset 0" in db.load("t", status=5)
+    db.start(db.job("t") + " -f --dead-letter bad", "said")
+    eventually("the good row", lambda: db.sql("select 1 from spool_positions where next = 4"))
+    db.feed("t", bad)
+    eventually("the lone bad row", lambda: db.sql("select 1 from spool_positions where next = 5"))
+    equal((db.sql("select v from t"), db("consume bad")), (["1"], [bad] * 4))
+    Server.running[-1].kill()
+
+
+@on_postgres
+def test_faults_that_no_hint_skips(db):
+    db.sql("""create user app; grant all on schema public to app; create sequence wide start 32767;
+              create table narrow (n integer); create table spent (id smallserial, n integer);
+              create table overflow (id smallint default nextval('wide'), n integer);
+              select setval('spent_id_seq', 32766); create table kept (n integer primary key);
+              create table hidden (n integer primary key); create table unseen (n integer);
+              grant all on all tables in schema public to app; grant all on wide, spent_id_seq to app;
+              revoke delete on kept from app;
+              alter table hidden enable row level security; alter table unseen enable row level security;
+              create policy reads on hidden for select using (true);
+              create policy adds on hidden for insert with check (true);
+              create policy adds on unseen for insert with check (n > 0)""")
+    db.db = "postgresql://app@"
+    for name, lines, status, cause in (("narrow", ['{"secret":1}'], 5, "no column"),
+                                       ("spent", numbered(1, 2), 1, "sequence"),
+                                       ("overflow", numbered(1, 2), 1, "sequence"),
+                                       ("kept", ['1~{"n":1}', "1~"], 1, "permission"),
+                                       ("hidden", ['1~{"n":1}', "1~"], 1, "row security")):
+        db.feed(name, *lines)
+        said = db.load(name, f"--name {name}" + " --on-bad skip" * (status != 5), status)
+        assert "--on-bad" not in said and "--dead-letter" not in said, said
+        report = db("consume spool-status")[-1]
+        assert cause in json.loads(report)["error"] and "secret" not in report, report
+
+    db.feed("unseen", *numbered(1, -1))
+    db.load("unseen", "--dead-letter bad")
+    assert "would double" in db.load("unseen", status=4, group="second")
+    equal((db.sql("table unseen"), db("consume bad")), (["1"], numbered(-1)))
 
 
 @on_postgres

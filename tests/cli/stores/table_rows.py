@@ -5,6 +5,7 @@
 import json
 import os
 import random
+import re
 from pathlib import Path
 
 import search_path  # noqa: F401
@@ -111,15 +112,30 @@ def test_tombstones(db):
     equal(db.sql("table other" if db.is_postgres else "select * from other"), ["1"])
 
 
-@on_both
-def test_updates_without_keys_warn_once(db):
-    db.sql("create table t (id integer primary key, v integer)")
-    for first, count in (0, 3), (10, 200):
-        db("produce t --partitions 2", text="".join(f'{{"id":{first + n},"v":0}}\n' for n in range(count)))
-        equal(db.load("t"), "")
-    db("produce t", text="".join(f'{{"id":{n},"v":1}}\n' for n in range(300)))
-    equal(db.load("t").count("warning"), 1)
-    equal(db.sql("select count(*), sum(v) from t"), ["300|300"])
+def test_blank_values_are_dropped(root):
+    """Except in a compacted topic, where such a value replaces its key's row."""
+    for db in Database(root), Database(root, served=True):
+        db.sql("create table t (n integer); create table kept (n integer primary key)")
+        db("produce t", text='{"n":1}\n\n \r\n{"n":2}\n\n')
+        assert '"filtered":3' in db.load("t", "--summary"), db.said
+        equal(db.sql("select n from t"), ["1", "2"])
+        equal(db("consume t --sum .n"), ['{"count":2,"n_sum":3}'])
+        equal(len(db("consume t --by '$offset'")), 5)
+        for group, target in ("a", "--by .n --to sums"), ("b", "--key-from .n --to keyed"):
+            db(f"consume t -g {group} {target}")
+            equal(len(db("consume " + target.split()[-1])), 2)
+        db("produce kept -K~ --config-topic cleanup.policy=compact", text="1~ \n")
+        db.load("kept", status=5)
+
+
+@on_postgres
+def test_hint_for_a_date_with_the_day_first(db):
+    for name, kind, text, stored in (("a", "date", "03.02.2026", "2026-02-03"),
+                                     ("b", "timestamp", "3/2/26 09:15", "2026-02-03 09:15:00")):
+        db.sql(f'create table {name} ("sold on" {kind})')
+        db.feed(name, json.dumps({"sold on": text}))
+        db.load(name, re.search("--jq .*", db.load(name, status=5))[0])
+        equal(db.sql(f"table {name}"), [stored])
 
 
 @on_both
@@ -141,12 +157,11 @@ def test_debezium_recipe(db):
 def test_totals_recipe(root):
     db = Database(root)
     os.environ["TZ"] = "UTC"
-    db.sql("create table daily (shop text, day text, sales integer, primary key (shop, day))")
     for shops, day, wanted in ("aab", 30, [2, 1]), ("b", 31, [2, 1, 1]), ("a", 30, [3, 1, 1]):
-        db(f"produce sales --timestamp 2026-01-{day}", text="".join(f'{{"shop":"{shop}"}}\n' for shop in shops))
+        db(f"produce sales --timestamp 2026-01-{day}", text="".join(f'{{"shop":"{shop}","eur":1}}\n' for shop in shops))
         for command in recipe(db, "Write totals to a table"):
             db(command)
-        equal(list(map(int, db.sql("select sales from daily order by shop, day"))), wanted)
+        equal(list(map(int, db.sql("select count from daily order by shop, day"))), wanted)
 
 
 def test_dry_run_and_named_job(root):

@@ -139,4 +139,19 @@ Error TableJob::refusal(const std::string& target, const std::optional<TopicSpec
                                     : filter_refusal(*this, target, missing, writing);
 }
 
+Error TableJob::table_refusal(const std::string& table) const {
+  const std::string test = value_condition(*this);
+  const std::string keeping =
+      fmt::format("select({}){}", test, options.jq ? fmt::format(" | {}", options.jq->text()) : "");
+  return {.code = Errc::kUsage,
+          .context = fmt::format("{} is ambiguous for table {}, which has a row for each key of a "
+                                 "compacted topic: should a row that stops matching stay or go?",
+                                 has_grep(options) ? "--grep" : "--where", table),
+          .hints = {
+              "to keep the last matching row, replace the filter with: --jq " + shell_word(keeping),
+              "to delete the row, filter in an earlier stage into a compacted topic, with: "
+              "-J --jq " +
+                  shell_word(fmt::format("{{value: (if {} then . else null end)}}", test))}};
+}
+
 }  // namespace spool

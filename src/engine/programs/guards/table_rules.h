@@ -1,6 +1,6 @@
 #pragma once
 /// Refuses a new job of `consume --to` or replay that would leave outdated rows in a compacted
-/// target. There are two such jobs:
+/// target. A table of --to-table with a primary key is such a target too. There are two such jobs:
 ///
 /// - One filters a compacted topic by value, and keeps its keys. A row that stops matching would
 ///   stay in the copy, and only the user knows whether that is meant.
@@ -31,6 +31,8 @@ struct TableJob {
   /// job would create that topic, `missing` says how. `writing` belongs to the target's producer.
   [[nodiscard]] Error refusal(const std::string& target, const std::optional<TopicSpec>& missing,
                               const ProducerOptions& writing) const;
+  /// Returns that error for a table of --to-table that has a primary key.
+  [[nodiscard]] Error table_refusal(const std::string& table) const;
 };
 
 /// Returns whether the job's command must get its backlog in timestamp order, and can.
