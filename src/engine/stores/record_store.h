@@ -23,7 +23,6 @@ struct StoreItem {
   TimestampMs timestamp;
   bool has_key = false;
   bool is_tombstone = false;
-  bool is_unordered = false;  ///< It has no key, and its topic has several partitions.
   bool is_new = false;       ///< Its row must not exist yet, as that of a first total.
   bool is_captured = false;  ///< It comes from `produce --from-table`.
   bool is_whole = false;     ///< Its row clears those columns of spool that it lacks.
