@@ -42,6 +42,7 @@ class FileStore final : public RecordStore {
     // Compression needs a copy of a file's text, and room for the result.
     batch_bytes = std::size_t{pattern_.codec() ? 40U : 64U} << 20;
     pause_ms = 60'000;
+    if (pattern_.has_field(needs_json_value)) context.decoder.needs_json = true;
   }
 
   Result<std::vector<StorePosition>> positions() override {

@@ -25,6 +25,12 @@ class PathPattern {
   [[nodiscard]] const std::string& relative() const { return relative_; }
   [[nodiscard]] const std::string& suffix() const { return suffix_; }
   [[nodiscard]] bool has_times() const { return has_times_; }
+  /// Returns whether `test` is true for one of its expressions.
+  [[nodiscard]] bool has_field(bool (*test)(const JsonQuery&)) const {
+    for (const Part& part : parts_)
+      if (part.field && test(*part.field)) return true;
+    return false;
+  }
   [[nodiscard]] std::optional<Codec> codec() const;
   [[nodiscard]] bool names_csv() const;
 
