@@ -10,6 +10,7 @@
 #include "engine/programs/aggregate/input_checks.h"
 #include "engine/programs/record_copy.h"
 #include "format/escapes.h"
+#include "format/jq/program_facts.h"
 #include "format/json_members.h"
 #include "format/json_type.h"
 #include "format/local_zone.h"
@@ -79,21 +80,24 @@ Result<void> TableTotals::prepare(const RecordContext& record, StoreItem& item) 
 
 std::vector<NewColumn> TableTotals::columns() const {
   std::vector<NewColumn> out;
-  // Keys are compared as text, and a default such as "none" may follow numbers.
+  // A key gets the type of its first value, unless a default such as "none" may follow numbers.
   for (const KeyPart& part : options_.keys)
-    out.push_back({part.name, "text", true});
+    out.push_back({part.name, program_tokens(part.query).contains("// \"") ? "text" : "", true});
   if (options_.window_ms > 0)
     out.push_back({options_.window_name, options_.has_dates ? "date" : "timestamptz", true});
   if (out.empty()) out.push_back(kRecordKeyColumn);
-  if (options_.totals_jq || options_.reduce) return out;
-  out.push_back({"count", "bigint"});
-  for (const MeasureColumn& column : options_.columns)
-    if (!options_.measures[column.measure].takes_times) {
-      out.push_back({column.name, "numeric"});
-    } else if (!types_.empty() && types_[column.measure] != Measures::Type::kUnknown) {
-      const bool has_times = types_[column.measure] == Measures::Type::kTimes;
-      out.push_back({column.name, has_times ? "timestamptz" : "numeric"});
+  if (options_.reduce) return out;
+  const bool is_optional = options_.totals_jq.has_value();
+  out.push_back({"count", "bigint", false, is_optional});
+  for (const MeasureColumn& column : options_.columns) {
+    std::string_view type = column.function == MeasureColumn::Function::kCount ? "bigint" : "numeric";
+    if (options_.measures[column.measure].takes_times) {
+      const auto seen = types_.empty() ? Measures::Type::kUnknown : types_[column.measure];
+      if (seen == Measures::Type::kUnknown) continue;
+      if (seen == Measures::Type::kTimes) type = "timestamptz";
     }
+    out.push_back({column.name, type, false, is_optional});
+  }
   return out;
 }
 
