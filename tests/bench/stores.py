@@ -79,7 +79,7 @@ class Stores(search.Search):
             self.seconds([self.spool, "-q", "produce", topic, self.path("shape.json")])
 
             def measure():
-                self.output([*client, f"drop table if exists s; create table s (id int{key}, {' int, '.join(wide)} int)"])
+                self.output([*client, f"drop table if exists s; create table s (id int{key}, {columns})"])
                 before = server_ms()
                 return self.cpu_ms([self.spool, "consume", topic, "-g", os.path.basename(self.fresh("job")),
                                     "--to-table", "s", "--db", db]) + server_ms() - before
@@ -87,11 +87,13 @@ class Stores(search.Search):
 
         self.prepare()
         rng, rows, wide = random.Random(1), range(self.count // 5), [f"c{n}" for n in range(40)]
+        columns = ", ".join(f"{c} int" for c in wide)
         for kind, key in ("append", ""), ("keyed", " primary key"):
             absent, null = (cost(key, (f'"id":{n},"c0":1' + rng.choice([',"c1":2', end]) for n in rows))
                             for end in ("", ',"c1":null'))
             yield self.row(f"{name}-{kind}-optional", "ms", *self.turns(3, absent, null), "ratio", 1.5)
-        backward, forward = (cost("", [",".join(f'"{c}":1' for c in order)] * len(rows)) for order in (wide[::-1], wide))
+        backward, forward = (cost("", [",".join(f'"{c}":1' for c in order)] * len(rows))
+                             for order in (wide[::-1], wide))
         yield self.row(f"{name}-field-order", "ms", *self.turns(3, backward, forward), "ratio", 1.25)
         many, few = (cost(" primary key", (f'"id":{n % 10},"c0":{n}' for n in some))
                      for some in (rows, rows[:len(rows) // 10]))

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "runtime/missing_column.h"
+
 namespace spool {
 namespace {
 

@@ -8,9 +8,6 @@
 
 namespace spool {
 
-/// This follows the table's name in the error about a field without a column.
-inline constexpr std::string_view kHasNoColumn = "has no column for the field";
-
 /// Returns what a report may say of an error of this kind. An error about a record can quote it
 /// anywhere, so it is reduced to the record's position, the option that has failed, and the kind,
 /// as in "orders-0 offset 7: --jq: bad record". A missing column is named as the cause, without

@@ -32,8 +32,8 @@ constexpr const char* kPostgresDescribe = R"sql(
       case when exists (select from pg_constraint where contype = 'f'
         and (conrelid = any(parts) or confrelid = any(parts))) then 'f' end,
       case when row_security_active(c.oid) then 'h' end) as letters
-    from pg_class c, lateral (select c.oid || array(select relid::oid from pg_partition_tree(c.oid)))
-      as tree (parts)
+    from pg_class c,
+      lateral (select c.oid || array(select relid::oid from pg_partition_tree(c.oid))) tree (parts)
     where relkind in ('r', 'p', 'v', 'm', 'f') and c.oid = coalesce(
       case when $1::text ~ '^(("([^"]|"")+"|[^\s."]+)(\.(?!$)|$)){1,2}$' then to_regclass($1) end,
       to_regclass(quote_ident($1)),

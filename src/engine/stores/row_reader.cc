@@ -6,9 +6,9 @@
 #include "base/job_fault.h"
 #include "base/shell_words.h"
 #include "engine/consume/record_filter.h"
-#include "engine/health/record_errors.h"
 #include "engine/stores/new_columns.h"
 #include "format/escapes.h"
+#include "runtime/missing_column.h"
 
 namespace spool {
 namespace {

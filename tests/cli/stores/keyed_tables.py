@@ -22,8 +22,8 @@ def test_newest_record_wins(root):
         db("topics create t -p 5")
         for first in 0, 300:
             db("produce t -J", text="".join(
-                json.dumps({"partition": n * n % 13 % 5, "timestamp": 1800000000000 + n, "value": {"id": n % 7, "n": n}})
-                + "\n" for n in range(first, first + 300)))
+                json.dumps({"partition": n * n % 13 % 5, "timestamp": 1800000000000 + n,
+                            "value": {"id": n % 7, "n": n}}) + "\n" for n in range(first, first + 300)))
             equal(db.load("t"), "")
             equal(db.sql("select n from t order by n"), [str(first + n) for n in range(293, 300)])
 

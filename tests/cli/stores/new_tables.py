@@ -48,7 +48,8 @@ def check_whole_rows(db):
 
 
 def check_totals(db):
-    db.feed("sales", '{"n":10,"s":"10","mixed":1,"eur":0.10000000000000000001}', '{"n":10,"s":"10","mixed":"x","eur":4}')
+    db.feed("sales", '{"n":10,"s":"10","mixed":1,"eur":0.10000000000000000001}',
+            '{"n":10,"s":"10","mixed":"x","eur":4}')
     keys = """--by .n --by .s --by .mixed --by 'other=.n // "none"' --sum .eur --distinct .eur"""
     for name, jq in ("sums", ""), ("shaped", "--jq 'select(.count > 0) | .twice = 2 * .count'"):
         db(f"consume sales -g {name} {keys} --to-table {name} --db {db.db} {jq}")

@@ -105,9 +105,12 @@ def columns_of(db):
         def real(shown):
             return float(shown.replace("9.0e+999", "inf"))
 
+        def decimal(shown):
+            return Decimal(repr(real(shown)) if "." in shown else shown)
+
         # quote() shows a text in quotes, which is no number. Its digits give the same double back.
         return {"bigint": (integers, "quote(@)", int), "float": (reals, "quote(@)", real),
-                "numeric": (decimals, "quote(@)", lambda shown: Decimal(shown if "." not in shown else repr(real(shown)))),
+                "numeric": (decimals, "quote(@)", decimal),
                 "boolean": (booleans, "quote(@)", int), "text": (texts, "hex(@)", from_hex)}
     time = "extract(epoch from @)", lambda shown: datetime.fromtimestamp(float(shown), UTC)
     return {"bigint": (integers, "@", int), "float": (reals, "@", float), "numeric": (decimals, "@", Decimal),
