@@ -27,8 +27,8 @@ struct StoreItem {
   bool is_captured = false;  ///< It comes from `produce --from-table`.
   bool is_whole = false;     ///< Its row clears those columns of spool that it lacks.
   bool is_version = false;   ///< It replaces its key's earlier record, so it must not be appended.
-  std::vector<std::string> json_nulls = {};    ///< These are the values of kJsonNullHeader.
-  std::vector<std::string> json_strings = {};  ///< These are the values of spool.json-string.
+  std::vector<std::string> json_nulls = {};     ///< These are the values of kJsonNullHeader.
+  std::vector<std::string> json_strings = {};   ///< These are the values of spool.json-string.
   std::shared_ptr<const HeldRecord> held = {};  ///< for a program that runs once it has its state
 };
 /// It names a column whose null is JSON's and not SQL's, which the row itself cannot show.

@@ -90,7 +90,8 @@ std::vector<NewColumn> TableTotals::columns() const {
   const bool is_optional = options_.totals_jq.has_value();
   out.push_back({"count", "bigint", false, is_optional});
   for (const MeasureColumn& column : options_.columns) {
-    std::string_view type = column.function == MeasureColumn::Function::kCount ? "bigint" : "numeric";
+    std::string_view type =
+        column.function == MeasureColumn::Function::kCount ? "bigint" : "numeric";
     if (options_.measures[column.measure].takes_times) {
       const auto seen = types_.empty() ? Measures::Type::kUnknown : types_[column.measure];
       if (seen == Measures::Type::kUnknown) continue;
