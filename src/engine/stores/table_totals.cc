@@ -290,16 +290,12 @@ Result<DerivedBatch> TableTotals::update(StoreItems items, Facts facts) {
 }
 
 Result<void> TableTotals::take_over(const std::string& original) {
-  const std::string key(SavedJob::kKey);
-  TRY_ASSIGN(const auto rows,
-             db_.query("select state from spool_state where target = $1 and name = $2",
-                       {{table_.name}, {key}}));
-  auto saved = rows.empty() ? std::nullopt : SavedJob::parse(rows[0][0]);
+  TRY_ASSIGN(const std::string text, rows_.read_job());
+  auto saved = SavedJob::parse(text);
   if (!saved || saved->setting("group") != fmt::format("{:?}", original)) return {};
-  saved->settings["group"] = fmt::format("{:?}", *context_.options.group.name);
-  TRY(db_.query("update spool_state set state = $1 where target = $2 and name = $3",
-                {{saved->text()}, {table_.name}, {key}}));
-  return {};
+  saved->settings["group"] = fmt::format("{:?}", group());
+  rows_.write(SavedJob::kKey, saved->text());
+  return rows_.finish();
 }
 
 Result<bool> TableTotals::forget(bool is_rebuilt) {
