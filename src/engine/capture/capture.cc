@@ -165,6 +165,13 @@ class Capture {
     return {};
   }
 
+  /// A statement has waited in vain for a lock.
+  Result<Next> on_locked_table() {
+    TRY_ASSIGN(const std::string pid, source_.lock_holder(tables_));
+    TRY_ASSIGN(const bool goes_on, waiting_.goes_on(pid));
+    return goes_on ? Next::kDescribe : Next::kEnd;
+  }
+
   Result<void> compare(std::size_t i, TimestampMs time) {
     reporter_.detail(
         fmt::format("comparing {} with topic '{}'", tables_[i].name, options_.tables[i].topic));
@@ -199,11 +206,7 @@ class Capture {
       return Next::kDescribe;
     }
     if (*start == TableSource::Start::kAltered) return Next::kDescribe;
-    if (*start == TableSource::Start::kLocked) {
-      TRY_ASSIGN(const std::string pid, source_.lock_holder(tables_));
-      TRY_ASSIGN(const bool goes_on, waiting_.goes_on(pid));
-      return goes_on ? Next::kDescribe : Next::kEnd;
-    }
+    if (*start == TableSource::Start::kLocked) return on_locked_table();
     waiting_.end();
     retreats_ = 0;
     return Next::kGoOn;
@@ -228,7 +231,9 @@ class Capture {
 
   Result<Next> take_changes() {
     ChangeStream stream;
-    TRY_ASSIGN(const std::optional<Lsn> confirmed, slot_->open(tables_, stream));
+    auto opened = slot_->open(tables_, stream);
+    if (!opened && opened.error().code == Errc::kTimeout) return on_locked_table();
+    TRY_ASSIGN(const std::optional<Lsn> confirmed, std::move(opened));
     TRY(slot_->report_size());
     if (!confirmed) return resynchronize(stream, nullptr);
     std::vector<FollowedTable> followed;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "backend/signals.h"
-#include "base/long_wait.h"
 #include "base/text_file.h"
 #include "format/human_numbers.h"
 
@@ -165,8 +164,8 @@ Result<ServerObjects::Publication> ServerObjects::prepare(const std::vector<Sour
     done = fail(Errc::kDenied, fmt::format("{} may not read all of {}", db_.user(), names));
   if (done && change.empty()) return found;
   if (done) {
-    const LongWait waiting("a lock on " + names);
-    auto changed = stream.run(change);
+    // The caller tries again. Autovacuum yields its lock only after a wait of a second.
+    auto changed = stream.run("set local lock_timeout = '2s';" + change);
     has_made_publication_ = has_made_publication_ || (changed && found.id == 0);
     if (changed) return publication();
     done = changed.take_error();

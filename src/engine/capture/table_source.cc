@@ -59,8 +59,9 @@ constexpr const char* kAlteredSinceQuery = R"sql(
 /// The locked table may also be a partition, or be read by a view.
 constexpr const char* kLockHolderQuery = R"sql(
   select coalesce(pid, 0) from pg_locks join pg_database d on d.oid = database
-  where granted and mode = 'AccessExclusiveLock' and datname = current_database()
-  order by relation = any($1::oid[]) desc nulls last limit 1)sql";
+  where granted and locktype = 'relation' and datname = current_database()
+    and mode not in ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock')
+  order by relation = any($1::oid[]) desc, mode = 'AccessExclusiveLock' desc limit 1)sql";
 
 /// This gives the table and then its partitions, and locks none.
 constexpr const char* kMembersQuery = R"sql(
