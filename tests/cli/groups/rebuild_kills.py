@@ -120,8 +120,7 @@ def check(root, seed, run, kill):
         assert done.returncode in (0, -9), done
         for name in rng.sample(list(pipeline.jobs), 2):
             pipeline.start(run, name, 1, status=None)
-        is_unfinished = "unfinished" in "".join(run("groups status", status=None))
-        unfinished += is_unfinished
+        unfinished += "unfinished" in "".join(run("groups status", status=None))
     run("reset-offsets -g first --rebuild --keep kept3 -y")
 
     # In any order, a job is either refused or gives the right results.
@@ -138,7 +137,8 @@ def check(root, seed, run, kill):
     equal(run("consume first -g mail"), [])
     for topic, records in old.items():
         copies = []
-        for run.where in (["-d", f"kept{attempt}"] for attempt in range(4)):
+        for attempt in range(4):
+            run.where = ["-d", f"kept{attempt}"]
             copies.append(pipeline.records(run, topic, status=None))
             if copies[-1] == records:
                 break

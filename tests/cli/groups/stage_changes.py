@@ -2,10 +2,15 @@
 # ctest: slow
 """A change that would double or lose the results of a stage is refused, and its hints lead to exact results."""
 
+import collections
+
 import search_path  # noqa: F401
 from harness import equal, main
+from protocol_numbers import OFFSET_FETCH
+from proxied_broker import serve
 from stage_shell import StageShell, on_directory_and_cluster
 
+DESCRIBE_GROUPS, LIST_GROUPS = 15, 16
 COPY = "consume in -g copy --jq . --to out"
 SUM = "consume in -g sum --sum .n --to sums"
 
@@ -127,6 +132,25 @@ def test_an_input_is_loaded_again(run):
     run(SUM)
     run(COPY)
     equal((total(run), run.numbers("out")), (["30"], [10, 20]))
+
+
+def test_the_checks_cost_a_healthy_run_no_request(root):
+    """A stage fetches its commits where any other consumer describes its group."""
+    run = StageShell(root)
+    proxy, _ = serve(run.folder / "log")
+    run.where = ["-b", proxy.address]
+    seen = collections.Counter()
+
+    def count(request):
+        seen[request.key] += 1
+        return request.forward()
+    proxy.fault = count
+    for job in COPY, SUM:
+        for n in range(2):
+            run.put("in", n, options="--partitions 3")
+            seen.clear()
+            run(job)
+        equal((job, seen[OFFSET_FETCH], seen[DESCRIBE_GROUPS], seen[LIST_GROUPS]), (job, 2, 0, 0))
 
 
 STORES = {"rows": "--to-table rows --db shop.db", "sums": "--sum .n --to-table sums --db shop.db",
