@@ -167,11 +167,11 @@ void FieldWatch::note_record(Run& run) {
 bool FieldWatch::is_reported(const WatchedPath& path) const {
   if (!path.missed || path.found) return false;
   if (!path.is_optional) return true;
-  // In a key or a measure, `.old // .new` follows a renamed field.
-  const bool has_other_name =
-      program_.role >= JsonQuery::Role::kParts && path.nearest.empty() &&
-      std::ranges::any_of(named_, [](const Node* node) { return node->watched->found.load(); });
-  return has_target(job_) && !only_guards_total() && !has_other_name;
+  if (!has_target(job_) || only_guards_total()) return false;
+  if (program_.role < JsonQuery::Role::kParts || !path.nearest.empty()) return true;
+  // A key or a measure becomes optional for the few records that lack it, or as `.old // .new`.
+  return records_ >= kFrozenRecords &&
+         std::ranges::none_of(named_, [](const Node* node) { return node->watched->found.load(); });
 }
 
 /// Without a text if there is nothing to say. Needs the mutex.

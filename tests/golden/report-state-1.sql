@@ -1,0 +1,9 @@
+BEGIN TRANSACTION;
+CREATE TABLE spool_positions (job text, target text, topic text, part integer, next bigint not null, topic_id text not null, witness text not null, appended integer not null default 0, other_keys integer not null default 0, primary key (job, target, topic, part));
+INSERT INTO spool_positions VALUES('t','"t"','t',0,2,'-','1:-',1,0);
+CREATE TABLE spool_state (target text, name text, state text not null, primary key (target, name));
+INSERT INTO spool_state VALUES('"t"','job',replace('format 1\nby .shop	.till\ncolumns "eur_sum":1:1:0 "eur_avg":1:4:0 "eur_min":1:2:0 "at_max":0:3:0 "ms_median":2:6:500000 "ms_p95":2:5:950000 "user_distinct":3:0:0\ngroup "t"\nkey-names ["shop", "till", "period"]\nmeasured .at	.eur	.ms	.user\nmeasures count sums("at") sums("eur") percentiles("ms") distinct("user")\nresults totals\ntopics t\nwindow 86400s\nzone UTC\n','\n',char(10)));
+INSERT INTO spool_state VALUES('"t"','1769731200000 ["a",1]',replace('62;@1769760000000 2026-01-30T08:00:00Z@1769763600000 2026-01-30T09:00:00Z;2 0.2 0.1 0.1;0 AAAAAAAA8L8BAAAAAAAAAAAAAAAAAADAAQAAAAAAAAA=;0 5bhJD8TAAxT6tRrI7crjaA==\n1769731200000 ["a","1"]','\n',char(10)));
+CREATE TABLE IF NOT EXISTS "t" ("shop" text constraint spool_column null, "till" text constraint spool_column null, "period" date constraint spool_column null, "count" integer constraint spool_column null, "eur_sum" real constraint spool_column null, "eur_avg" real constraint spool_column null, "eur_min" real constraint spool_column null, "at_max" timestamptz constraint spool_column null, "ms_median" real constraint spool_column null, "ms_p95" real constraint spool_column null, "user_distinct" integer constraint spool_column null, primary key ("shop", "till", "period"), constraint spool_adds_columns check (true));
+INSERT INTO t VALUES('a','1','2026-01-30',2,0.2,0.1,0.1,'2026-01-30T09:00:00Z',1.5,2.0,2);
+COMMIT;
