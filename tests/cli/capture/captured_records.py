@@ -114,7 +114,7 @@ def test_status_shows_the_slot(root):
     db.capture("--name job --exclude-column pw")
     db.sql("create table noise as select generate_series(1, 50000)")
     db.capture("--name job", status=4)
-    row = json.loads(db("groups status --format json", status=None)[0])
+    row, = json.loads("".join(db("groups status --format json", status=None)))
     assert row["slot_bytes"] > 1 << 20, row
     assert "job (slot keeps " in "".join(db("groups status", status=None))
     assert f'spool_job_slot_bytes{{name="job",kind="job"}} {row["slot_bytes"]}' in db(
