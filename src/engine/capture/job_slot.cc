@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "engine/capture/change_stream.h"
+
 namespace spool {
 namespace {
 

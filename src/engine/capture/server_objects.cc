@@ -4,6 +4,7 @@
 
 #include "backend/signals.h"
 #include "base/text_file.h"
+#include "engine/capture/change_stream.h"
 #include "format/human_numbers.h"
 
 namespace spool {

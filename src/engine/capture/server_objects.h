@@ -2,10 +2,11 @@
 /// The two objects that a job keeps in PostgreSQL, under one name: a publication, which selects its
 /// tables, and a replication slot, which keeps the log until the job has stored it.
 
-#include "engine/capture/change_stream.h"
 #include "engine/capture/table_source.h"
 
 namespace spool {
+
+class ChangeStream;
 
 /// Returns the name for a job that writes `topic`. It has the topic's ID, so a job that is started
 /// over finds the slot of its predecessor, instead of leaving it to fill the server's disk.
@@ -39,6 +40,7 @@ class ServerObjects {
   [[nodiscard]] Result<Publication> publication();
   /// Opens `stream`, and makes the publication have these tables. It changes nothing unless all
   /// else is in order. If the user lacks rights, the error has all the SQL that is needed.
+  /// Errc::kTimeout means that a table is locked, and that the call may be repeated.
   [[nodiscard]] Result<Publication> prepare(const std::vector<SourceTable>& tables,
                                             ChangeStream& stream, const std::string& url);
   /// Returns whether prepare() has created the publication.

@@ -93,7 +93,7 @@ class TableSource {
   /// Returns false if the snapshot has given way to a session that needed its locks. That explains
   /// any error since begin_snapshot().
   bool end_snapshot();
-  /// Returns the pid of a transaction that keeps readers out of a table, or an empty text.
+  /// Returns the pid of a transaction that has locked a table, or an empty text.
   [[nodiscard]] Result<std::string> lock_holder(const std::vector<SourceTable>& tables);
 
  private:
