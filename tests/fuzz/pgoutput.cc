@@ -82,7 +82,7 @@ FuzzSeeds pgoutput_seeds() {
   const std::string values = encoded_cells({{"2026-01-31 10:00:00.5+00 BC"},
                                             {R"({{"a\"b",NULL},{1,"null"}})"},
                                             {R"( " \u007b" )"},
-                                            {"a text that is longer than a block, with é"}});
+                                            {"a text that is longer than a block, with \u00e9"}});
   FuzzSeeds out{'k' + lsn + lsn + '\1'};
   for (const std::string& message :
        {'B' + lsn + lsn + table, "C\0"s + lsn + lsn + lsn, 'O' + lsn + "origin\0"s,

@@ -57,7 +57,7 @@ TEST(RowFormat, MarksJsonThatATableWouldMisread) {
 TEST(RowFormat, WritesKeys) {
   const RowColumn text{"k", kString, false, true};
   EXPECT_EQ(captured_key({{"k", kNumber, false, true}}, {{"7"}}), "7");
-  EXPECT_EQ(captured_key({text}, {{"é\\"}}), "é\\");
+  EXPECT_EQ(captured_key({text}, {{"\u00e9\\"}}), "\u00e9\\");
   EXPECT_EQ(captured_key({text}, {{""}}), R"({"k":""})");
   EXPECT_EQ(captured_key({text}, {{"{"}}), R"({"k":"{"})");
   EXPECT_EQ(captured_key({text}, {{"\"7\""}}), R"({"k":"\"7\""})");
