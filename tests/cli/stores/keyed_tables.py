@@ -6,6 +6,7 @@ import json
 import os
 import random
 import re
+import time
 
 import search_path  # noqa: F401
 from databases import Database, on_both, on_postgres
@@ -17,12 +18,13 @@ def hinted_jq(db):
 
 
 def test_newest_record_wins(root):
+    start_ms = int(time.time() - 60) * 1000
     for db in Database(root), Database(root, served=True):
         db.sql("create table t (id integer primary key, n integer)")
         db("topics create t -p 5")
         for first in 0, 300:
             db("produce t -J", text="".join(
-                json.dumps({"partition": n * n % 13 % 5, "timestamp": 1800000000000 + n,
+                json.dumps({"partition": n * n % 13 % 5, "timestamp": start_ms + n,
                             "value": {"id": n % 7, "n": n}}) + "\n" for n in range(first, first + 300)))
             equal(db.load("t"), "")
             equal(db.sql("select n from t order by n"), [str(first + n) for n in range(293, 300)])
@@ -37,7 +39,7 @@ def test_new_jobs_on_a_compacted_topic(root):
                   create table some (id integer primary key, n)""")
         db.feed("t", '7~{"n":1}')
         job("old")
-        db("topics alter t -c cleanup.policy=compact --force")
+        db("topics alter t -c cleanup.policy=compact --yes")
         db.feed("t", '7~{"n":2}')
         job("old")
         equal((db.said, db.sql("select n from old")), ("", ["1", "2"]))
