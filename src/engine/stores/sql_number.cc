@@ -121,11 +121,21 @@ bool suits_chosen_type(SqlColumn::Type type, std::string_view text) {
          text == "Infinity" || text == "-Infinity";
 }
 
+/// In a column of a type that it does not know, such as uuid or string, SQLite makes a number of
+/// any text that looks like one.
+Result<void> check_numeric_affinity(const SqlColumn& column, std::string_view text) {
+  std::string json;
+  if (!append_json_number(text, json)) return {};
+  if (is_beyond_64_bits(json) || !fits_sqlite(json)) return too_long_for_sqlite(column);
+  if (text.size() < 2 || text[0] != '0' || !is_digit(text[1])) return {};
+  return column_misfit(column, "would lose its leading zeros in SQLite",
+                       {"a column of the type text keeps them"});
+}
+
 Result<void> convert_sqlite_string(const SqlColumn& column, SqlValue& value) {
   using enum SqlColumn::Type;
   if (column.type == kBoolean) return convert_sqlite_boolean(column, value);
-  if (column.type == kOther)
-    return is_beyond_64_bits(value.text) ? too_long_for_sqlite(column) : Result<void>();
+  if (column.type == kOther) return check_numeric_affinity(column, value.text);
   const auto kind = column.type == kInteger ? CellType::Kind::kInt : CellType::Kind::kNumber;
   if (std::string json; append_typed_cell(kind, value.text, json)) {
     value.text = std::move(json);

@@ -58,6 +58,13 @@ def texts(rng, _):
     return [(text(word), word, True), (text(word, ensure_ascii=False), word, True), (big, big, True)]
 
 
+def codes(rng, _):
+    """SQLite takes a column of an unknown type for a numeric one."""
+    n = rng.getrandbits(40)
+    return [(text(f"x{n}"), f"x{n}", True), (text(str(n)), str(n), True),
+            *((text(code), code, False) for code in (f"00{n}", f"1{n:024}", f"1.{n:024}1"))]
+
+
 def documents(rng, _):
     doc = rng.choice([{"a": [rng.randrange(9), "\\"]}, [], [{"b": None}]])
     return [(text(doc), doc, True), (text(" " + text(doc)), doc, True),
@@ -111,7 +118,8 @@ def columns_of(db):
         # quote() shows a text in quotes, which is no number. Its digits give the same double back.
         return {"bigint": (integers, "quote(@)", int), "float": (reals, "quote(@)", real),
                 "numeric": (decimals, "quote(@)", decimal),
-                "boolean": (booleans, "quote(@)", int), "text": (texts, "hex(@)", from_hex)}
+                "boolean": (booleans, "quote(@)", int), "text": (texts, "hex(@)", from_hex),
+                "uuid": (codes, "hex(@)", from_hex)}
     time = "extract(epoch from @)", lambda shown: datetime.fromtimestamp(float(shown), UTC)
     return {"bigint": (integers, "@", int), "float": (reals, "@", float), "numeric": (decimals, "@", Decimal),
             "boolean": (booleans, "@::int", int), "text": (texts, "encode(convert_to(@, 'UTF8'), 'hex')", from_hex),
