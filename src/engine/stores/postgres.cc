@@ -74,18 +74,29 @@ constexpr const char* kPostgresNewName = R"sql(
   from (select case when $1::text ~ '^[[:alpha:]_]\w*(\.[[:alpha:]_]\w*)?$' or $1 ~ '"'
     then parse_ident($1) else array[$1] end) as given (parts))sql";
 
-/// Appends a value in the text format of COPY.
-void append_copy_value(const SqlValue& value, std::string& out) {
-  const auto is_special = [](char c) { return c == '\\' || static_cast<unsigned char>(c) < ' '; };
-  if (!value.has_text()) {
-    out += "\\N";
-  } else if (value.kind == SqlValue::Kind::kNumber ||
-             std::ranges::none_of(value.text, is_special)) {
-    out += value.text;
-  } else {
-    for (const char c : value.text)
-      is_special(c) ? out += fmt::format("\\{:03o}", c) : out += c;
-  }
+/// Appends the given columns of a row as a line in the text format of COPY.
+void append_copy_line(const TableRow& row, std::span<const std::size_t> columns, std::string& out) {
+  std::size_t most = out.size();
+  for (const std::size_t column : columns)
+    most += 4 * row[column].text.size() + 3;
+  out.resize_and_overwrite(most, [&, used = out.size()](char* begin, std::size_t /*size*/) {
+    char* to = begin + used;
+    for (const std::size_t column : columns) {
+      const SqlValue& value = row[column];
+      if (!value.has_text()) to = std::copy_n("\\N", 2, to);
+      for (const char c :
+           std::string_view(value.text.data(), value.has_text() ? value.text.size() : 0)) {
+        if (c == '\\' || static_cast<unsigned char>(c) < ' ') [[unlikely]] {
+          to = fmt::format_to(to, "\\{:03o}", c);
+        } else {
+          *to++ = c;
+        }
+      }
+      *to++ = '\t';
+    }
+    to[-1] = '\n';
+    return static_cast<std::size_t>(to - begin);
+  });
 }
 
 /// Returns the number in a context such as "COPY t, line 5, column n", in any language, or 0.
@@ -302,13 +313,8 @@ class PostgresDatabase final : public Database, private PostgresConnection {
                               std::span<const TableRow> rows) {
     while (!rows.empty()) {
       for (copied_.clear(); !rows.empty() && copied_.size() < kPostgresFlushBytes;
-           rows = rows.subspan(1)) {
-        for (const std::size_t column : columns) {
-          append_copy_value(rows.front()[column], copied_);
-          copied_ += '\t';
-        }
-        copied_.back() = '\n';
-      }
+           rows = rows.subspan(1))
+        append_copy_line(rows.front(), columns, copied_);
       TRY(sent(PQputCopyData(connection_, copied_.data(), static_cast<int>(copied_.size()))));
       TRY(flush());
     }
