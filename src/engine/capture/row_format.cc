@@ -9,8 +9,6 @@
 namespace spool {
 namespace {
 
-/// It names a JSON column whose value is a string that begins like an object or an array.
-constexpr std::string_view kDocumentLikeMark = "spool.json-string";
 constexpr std::string_view kSqlJsonBlanks = " \t\n\r";
 /// put_simple_cell() writes at most so much more than the cell's text.
 constexpr std::size_t kSimpleCellGrowth = 5;
@@ -126,13 +124,13 @@ std::string_view mark_of_json(std::string_view json) {
   if (!json.starts_with('"')) return {};
   const std::string text = unquote_json(json).value_or("");
   const std::size_t first = text.find_first_not_of(kSqlJsonBlanks);
-  return first != text.npos && (text[first] == '{' || text[first] == '[') ? kDocumentLikeMark : "";
+  return first != text.npos && (text[first] == '{' || text[first] == '[') ? kJsonStringHeader : "";
 }
 
 }  // namespace
 
 bool is_row_mark(std::string_view header) {
-  return header == kJsonNullHeader || header == kDocumentLikeMark;
+  return header == kJsonNullHeader || header == kJsonStringHeader;
 }
 
 RowFormat::RowFormat(std::vector<RowColumn> columns) : columns_(std::move(columns)) {

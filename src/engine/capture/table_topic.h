@@ -83,7 +83,7 @@ class TableTopic {
   std::unordered_map<std::string, std::optional<std::string>> held_;
   std::int64_t held_since_ = -1;
   ProducerRecord record_;
-  std::vector<HeaderView> headers_{{"spool.op", {}}};
+  std::vector<HeaderView> headers_{{kCaptureOpHeader, {}}};
 };
 
 }  // namespace spool

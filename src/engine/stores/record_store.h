@@ -28,11 +28,15 @@ struct StoreItem {
   bool is_whole = false;     ///< Its row clears those columns of spool that it lacks.
   bool is_version = false;   ///< It replaces its key's earlier record, so it must not be appended.
   std::vector<std::string> json_nulls = {};     ///< These are the values of kJsonNullHeader.
-  std::vector<std::string> json_strings = {};   ///< These are the values of spool.json-string.
+  std::vector<std::string> json_strings = {};   ///< These are the values of kJsonStringHeader.
   std::shared_ptr<const HeldRecord> held = {};  ///< for a program that runs once it has its state
 };
 /// It names a column whose null is JSON's and not SQL's, which the row itself cannot show.
 inline constexpr std::string_view kJsonNullHeader = "spool.json-null";
+/// It names a JSON column whose value is a string that begins like an object or an array.
+inline constexpr std::string_view kJsonStringHeader = "spool.json-string";
+/// Every record of `produce --from-table` has it.
+inline constexpr std::string_view kCaptureOpHeader = "spool.op";
 using StoreItems = std::span<const StoreItem* const>;
 
 /// How far one group has stored one partition.

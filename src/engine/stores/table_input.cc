@@ -20,9 +20,9 @@ std::vector<std::string> primary_key_names(const SqlTable& table) {
 
 void read_capture_headers(std::span<const HeaderView> headers, StoreItem& out) {
   for (const auto& [name, value] : headers) {
-    if (name == "spool.op") out.is_captured = true;
+    if (name == kCaptureOpHeader) out.is_captured = true;
     if (name == kJsonNullHeader) out.json_nulls.emplace_back(value.value_or(""));
-    if (name == "spool.json-string") out.json_strings.emplace_back(value.value_or(""));
+    if (name == kJsonStringHeader) out.json_strings.emplace_back(value.value_or(""));
   }
 }
 
