@@ -124,6 +124,8 @@ def test_blank_values_are_dropped(root):
         for group, target in ("a", "--by .n --to sums"), ("b", "--key-from .n --to keyed"):
             db(f"consume t -g {group} {target}")
             equal(len(db("consume " + target.split()[-1])), 2)
+        db(r"consume t -g files --to-file 'out/\(.n).jsonl'")
+        equal(len(list(db.folder.glob("out/*.jsonl"))), 2)
         db("produce kept -K~ --config-topic cleanup.policy=compact", text="1~ \n")
         db.load("kept", status=5)
 
