@@ -66,7 +66,8 @@ check() {
 	expect_err_has 'rows-0, which ends at 6'
 	echo 7 | spool produce rows
 	run spool consume rows -g third -J --to rows.out --state rows.state --exec true
-	expect_err_has "the state topic 'rows.state' is new"
+	expect_status 4
+	expect_err_has "last ran without --to"
 	run spool consume rows -g bad --offsets-from 'echo rows,0' --exec cat
 	expect_status 5
 	expect_err_has 'TOPIC PARTITION OFFSET'

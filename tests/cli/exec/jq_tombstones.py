@@ -78,6 +78,7 @@ def test_targets_have_the_last_values_of_a_model(root):
                     want[target][new_key] = value
         equal((SEED, program, {target: table(run, target) for target in want}), (SEED, program, want))
         run("topics delete a b -y")
+        run(f"groups delete g{n} -y")
 
 
 def test_a_key_from_the_value_is_not_guessed(root):
@@ -141,6 +142,7 @@ def test_a_key_or_partition_from_the_value_makes_a_bad_record(root):
         job = f"consume in -J --to out{n} --jq '{{{fields}, value: .}}'"
         run(f"{job} -g letters{n} --dead-letter letters{n}")
         equal((fields, len(run(f"consume letters{n} -J")), len(run(f"consume out{n} -J"))), (fields, 2, 1))
+        run(f"groups delete letters{n} -y")
         run(f"{job} -g stops{n}", 5)
         assert "--where '$value != null'" in run.said, run.said
         run(f"{job} -g hint{n} --where '$value != null'")

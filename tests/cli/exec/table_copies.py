@@ -61,7 +61,7 @@ def test_other_filters_and_begun_jobs_pass(root):
     for n, options in enumerate((
             """--where '$key != "eve"'""", "--where '$value != null'", """--where 'select($key | test("a"))'""",
             """--where '$key as $k | IN($k; "ana", "bob") and $value != null'""", "--key ana",
-            "--where '$timestamp / 1000 > now - 600'", "--where .mail --key-from .mail",
+            "--where '$timestamp / 1000 > now - 600'", "--where '.mail and $value != null' --key-from .mail",
             """--where .mail -J --jq '{key: ("p" + $key), value: .}'""")):
         run(f"consume people -g g{n} --to copy {options}")
         equal((options, run.said), (options, ""))
