@@ -120,7 +120,7 @@ expect_eq 4 "$(spool consume counts)"
 
 # A stored position against a reset, and against a topic that was created again.
 load() {
-	run spool consume clicks -g load --offsets-from 'echo clicks 0 2' --exec cat "$@"
+	run spool consume clicks -g load --offsets-from 'echo clicks 0 2' --exec cat
 }
 for position in earliest latest; do
 	spool reset-offsets -g load -t clicks "--to-$position" --execute >/dev/null 2>&1

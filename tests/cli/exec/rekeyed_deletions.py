@@ -94,7 +94,8 @@ def test_a_fallback_that_is_added_later(root):
             if job.startswith("consume"):
                 run(f"reset-offsets -g {target} --all-topics --to-current --execute")
             run(f"{job} --key-from '{field} // {fallback}'", status)
-            equal((job, field, MISSES in run.said, ids(run, target)), (job, field, status != 0, [1, 2] if status else [2]))
+            equal((job, field, MISSES in run.said, ids(run, target)),
+                  (job, field, status != 0, [1, 2] if status else [2]))
 
 
 def test_the_saved_words(root):

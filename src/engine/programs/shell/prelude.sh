@@ -94,6 +94,7 @@ spool_settle() {
 spool_set_trap() {
 	local words
 	unset -f trap
+	# shellcheck disable=SC2064  # these are the words of the command
 	trap "$@" || return
 	[[ ${*^^} == *ERR* ]] || return 0
 	eval "words=($(trap -p ERR))"
