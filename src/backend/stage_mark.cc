@@ -109,9 +109,9 @@ Result<void> check_not_held(std::string_view group, std::string_view topic,
   };
   Hints hints;
   if (std::int64_t ms = 0; number(metadata_value(metadata, kHeldWord), ms) && ms > 0) {
-    const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(ms)};
+    const std::chrono::sys_seconds time{std::chrono::seconds(ms / 1000)};
     hints.push_back("to go on after the time that it had reached, refill the topic, and run: " +
-                    reset(fmt::format("{:%FT%T}Z", time)));
+                    reset(fmt::format("{:%FT%T}.{:03}Z", time, ms % 1000)));
   }
   hints.push_back("to process all records, refill the topic, and run: " + reset("start"));
   return fail(Errc::kConflict,

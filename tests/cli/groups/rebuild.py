@@ -5,8 +5,8 @@
 import json
 from pathlib import Path
 
-import access_control
 import search_path  # noqa: F401
+from access_control import SECURED, add_admin, spool
 from harness import Client, equal, main
 from raw_requests import commit
 from secure_broker import Broker
@@ -160,13 +160,13 @@ def test_the_right_to_create_is_checked_first(root):
     log = str(run.folder / "log")
     run.put("raw", 1)
     run(clean())
-    access_control.add_admin(log)
-    access_control.spool(log, "serve", "users", "create", "alice")
+    add_admin(log)
+    spool(log, "serve", "users", "create", "alice")
     allow = "serve acls create --allow-principal alice --topic * --group * --operation"
     for operation in "read", "delete":
         run(f"{allow} {operation}")
     run("serve acls create --allow-principal alice --topic * --operation describeconfigs")
-    with Broker(log, *access_control.SECURED) as broker:
+    with Broker(log, *SECURED) as broker:
         run.append("alice", f"bootstrap.servers=127.0.0.1:{broker.port}\nsecurity.protocol=SASL_PLAINTEXT\n"
                             "sasl.mechanism=SCRAM-SHA-256\nsasl.username=alice\nsasl.password=password\n")
         run.where = ["--command-config", "alice"]

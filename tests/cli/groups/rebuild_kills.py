@@ -50,7 +50,7 @@ class Pipeline:
 
     def load(self, run):
         for topic, layout in self.layouts.items():
-            run(f"topics create {topic} {layout}")
+            run(f"topics create {topic} {layout} -c retention.ms=2d")
         rows = [*({"id": i, "n": i} for i in range(8)), {"id": 8, "n": [0]}]
         run("produce raw --partitioner rr --timestamp 1h", text="".join(f"{json.dumps(row)}\n" for row in rows))
         run("produce extra", text='{"id":50,"n":7}\n')

@@ -102,6 +102,7 @@ def test_no_hint_leaves_the_readers_of_a_target_behind(root):
     run(SUM)
     moved = SUM.replace("sums", "other")
     run.refused(moved, "a new target")
+    run("topics create doubled -c cleanup.policy=compact")
     reader = "consume sums -g double --jq '{n: (.n_sum * 2)}' --to doubled"
     run(reader)
     run.refused(moved, "keep the target 'sums'")
@@ -135,7 +136,8 @@ def test_an_input_is_loaded_again(run):
 
 
 def test_the_checks_cost_a_healthy_run_no_request(root):
-    """A stage fetches its commits where any other consumer describes its group."""
+    """A stage fetches its commits where any other consumer describes its group. It also fetches them at its
+    assignment, and after its transaction."""
     run = StageShell(root)
     proxy, _ = serve(run.folder / "log")
     run.where = ["-b", proxy.address]
@@ -150,7 +152,7 @@ def test_the_checks_cost_a_healthy_run_no_request(root):
             run.put("in", n, options="--partitions 3")
             seen.clear()
             run(job)
-        equal((job, seen[OFFSET_FETCH], seen[DESCRIBE_GROUPS], seen[LIST_GROUPS]), (job, 2, 0, 0))
+        equal((job, seen[OFFSET_FETCH], seen[DESCRIBE_GROUPS], seen[LIST_GROUPS]), (job, 3, 0, 0))
 
 
 STORES = {"rows": "--to-table rows --db shop.db", "sums": "--sum .n --to-table sums --db shop.db",
@@ -221,6 +223,13 @@ def test_a_drained_table_is_not_recreated(root):
         equal(run.load("t"), "")
     run.sql("drop table t; create table t (n integer, text text)")
     assert "was recreated" in run.load("t", status=4), run.said
+    run.put("newest", 1)
+    run.load("newest")
+    run.sql("delete from newest; alter table newest add note text; vacuum")
+    run.put("newest", 2)
+    equal(run.load("newest"), "")
+    run.sql("drop table newest; create table newest (n integer)")
+    assert "was recreated" in run.load("newest", status=4), run.said
 
 
 if __name__ == "__main__":
