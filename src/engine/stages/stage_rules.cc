@@ -183,7 +183,8 @@ class RunRules {
       bool has_read = false;
       for (const auto& [at, commit] : commits_in(other->record, input)) {
         if (run_.partitions.contains(at)) starts[at] = std::nullopt;
-        has_read = has_read || (commit.offset > Offset(0) && !is_restart(commit.metadata));
+        if (commit.offset > StageMark::parse(commit.metadata).first.value_or(Offset(0)))
+          has_read = true;
       }
       TRY_ASSIGN(const auto target, doubled_target(admin_, other->record, starts));
       // A new group may fill a target that has been emptied.

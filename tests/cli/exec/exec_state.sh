@@ -67,7 +67,7 @@ check() {
 	echo 7 | spool produce rows
 	run spool consume rows -g third -J --to rows.out --state rows.state --exec true
 	expect_status 4
-	expect_err_has "last ran without --to"
+	expect_err_has 'last ran without --to'
 	run spool consume rows -g bad --offsets-from 'echo rows,0' --exec cat
 	expect_status 5
 	expect_err_has 'TOPIC PARTITION OFFSET'

@@ -230,9 +230,10 @@ def test_a_state_in_format_1_is_continued(root):
     run("topics create out -c cleanup.policy=compact")
     run("""consume t -g g --by .k --window 1d --stats .n --where '.n != "x"' --to out""")
     assert "was made with" not in run.said, run.said
-    equal(run("consume out"), ['{"key":1,"window":"2026-01-31T00:00:00+01:00",'
-                               '"value":{"count":2,"sum":0.3,"min":0.1,"max":0.2,"mean":0.15}}'])
+    equal(run("consume out --last-per-key"), ['{"key":1,"window":"2026-01-31T00:00:00+01:00",'
+                                              '"value":{"count":2,"sum":0.3,"min":0.1,"max":0.2,"mean":0.15}}'])
     saved = {row["key"]: row["value"] for row in map(json.loads, run("consume g.state --last-per-key -J"))}
+    saved["job"] = re.sub(r"input-ids \S+\n", "", saved["job"])
     equal(saved, {"job": json.loads(rows.splitlines()[1])["value"].replace(
                       "included t 0 1", "pending 0\nincluded t 0 3"),
                   "1769814000000 1": "62 0.3 0.1 0.2"})

@@ -127,8 +127,8 @@ def test_a_run_without_its_target_is_undone(root):
         run(stage)
         equal((run.said, run("consume out")), ("", numbers(6).split()))
         run("produce t --value 6")
-        run("consume t -g g -J --to other --state counts --exec cat")
-        assert "add --peek" in run.said and "--undo" not in run.said, run.said
+        run("consume t -g g -J --to other --state counts --exec cat", 4)
+        assert "has run without a state" in run.said and "--undo" not in run.said, run.said
 
 
 def test_a_try_without_a_target_is_noticed(root):

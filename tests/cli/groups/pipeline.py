@@ -100,7 +100,7 @@ def test_metadata_is_parsed_by_word(root):
     assert "\x1b" not in call("groups list -l").stdout + call("topics delete t --dry-run").stderr
     call("reset-offsets -g g -t t --to-latest -y")
     reply = client.ask(OFFSET_FETCH, 5, string("g") + struct.pack(">i", -1))
-    assert string("spool.to=a,b spool.at=2") in reply, reply
+    assert string("spool.to=a,b spool.at=2 spool.reset=0") in reply, reply
 
 
 def test_the_saved_forms_of_tables_patterns_and_programs(root):
@@ -167,9 +167,9 @@ def test_an_undo_warns_only_of_records_that_were_read(root):
     equal(undo_repeats(), False)
     call("consume priced -g total --to totals --pipe cat")
     equal(undo_repeats("=1"), True)
-    call("reset-offsets -g total -t priced --to-earliest -y")
+    call("reset-offsets -g total -t priced --to-earliest -y --force")
     call("reset-offsets -g total -t priced --to-latest -y")
-    equal(undo_repeats(), True)
+    equal(undo_repeats(), False)  # --force has accepted that position.
 
 
 def test_affected_stages(root):

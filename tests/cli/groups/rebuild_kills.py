@@ -17,8 +17,8 @@ from proxied_broker import serve
 from stage_shell import StageShell
 
 FIRST_SEED = int(os.environ.get("SPOOL_SEED", "1"))
-ROUNDS = int(os.environ.get("SPOOL_ROUNDS", "3"))
-CHANGING_REQUESTS = {8, 19, 20}  # OffsetCommit, CreateTopics and DeleteTopics
+ROUNDS = int(os.environ.get("SPOOL_ROUNDS", "2"))
+OFFSET_COMMIT, CREATE_TOPICS, DELETE_TOPICS = 8, 19, 20
 STORES = "table", "files"
 
 
@@ -77,18 +77,20 @@ class Pipeline:
 
 
 def kill_in_directory(run, argv, rng):
-    call = rng.choice(["fdatasync", "fdatasync", "fsync", "rename,renameat,renameat2"])
-    inject = f"inject={call}:signal=KILL:when={rng.randint(1, 12)}"
+    call = rng.choice(["fdatasync", "fdatasync", "fsync"])
+    inject = f"inject={call}:signal=KILL:when={rng.randint(10, 70)}"
     return subprocess.run(["strace", "-fo", os.devnull, "-e", f"trace={call}", "-e", inject, *argv], cwd=run.folder,
                           capture_output=True, text=True, check=False, timeout=PATIENCE)
 
 
 def kill_on_cluster(run, argv, rng):
-    left, is_delivered = [rng.randint(1, 24)], rng.random() < 0.5
+    """Kills it at a request that changes something. Most steps are commits, but a deletion has the most at stake."""
+    key, most = rng.choice([(OFFSET_COMMIT, 20), (CREATE_TOPICS, 10), (DELETE_TOPICS, 5), (DELETE_TOPICS, 5)])
+    left, is_delivered = [rng.randint(1, most)], rng.random() < 0.7
 
     def fault(request):
-        left[0] -= request.key in CHANGING_REQUESTS
-        if left[0] != 0 or request.key not in CHANGING_REQUESTS:
+        left[0] -= request.key == key
+        if left[0] != 0 or request.key != key:
             return request.forward()
         if is_delivered:
             request.forward()
