@@ -18,6 +18,14 @@ bool is_copied(const StageMark& mark, const std::string& group) {
   return !mark.group.empty() && mark.group != StageMark::hash_of(group);
 }
 
+/// Whether the stage has got beyond where it began.
+bool has_read_records(const GroupRecord& group, const std::string& input) {
+  return std::ranges::any_of(commits_in(group, input), [](const auto& entry) {
+    const OffsetValue& commit = entry.second;
+    return commit.offset > StageMark::parse(commit.metadata).first.value_or(Offset(0));
+  });
+}
+
 /// A twin has run on the input with the same targets and options.
 bool is_twin(const Result<GroupView>& other, const std::string& input, const CommitNote& note) {
   const CommitNote its = other ? CommitNote::newest(other->record, input) : CommitNote();
@@ -176,19 +184,16 @@ class RunRules {
                            all.error().at("cannot tell whether another group runs this stage"));
     if (!all) return {};
     for (const auto& [name, other] : **all) {
-      if (other && !is_copy) warn_of_other_program(*other, input);
       if (!is_twin(other, input, run_.note) || is_copied(newest_mark(other->record, input), name))
         continue;
       OffsetsAfter starts;
-      bool has_read = false;
       for (const auto& [at, commit] : commits_in(other->record, input)) {
         if (run_.partitions.contains(at)) starts[at] = std::nullopt;
-        if (commit.offset > StageMark::parse(commit.metadata).first.value_or(Offset(0)))
-          has_read = true;
       }
       TRY_ASSIGN(const auto target, doubled_target(admin_, other->record, starts));
       // A new group may fill a target that has been emptied.
-      if (starts.empty() || (!target && !is_copy && has_read)) continue;
+      if (starts.empty() || (!target && !is_copy && has_read_records(other->record, input)))
+        continue;
       const std::string twin = shell_word(name);
       return fail(
           Errc::kConflict,
@@ -204,18 +209,20 @@ class RunRules {
                reset_command("-t " + input +
                              (is_copy ? " --to-current -y" : " --to-earliest -y"))});
     }
+    for (const auto& [name, other] : **all)
+      if (other && !is_copy) warn_of_other_program(*other, input);
     return {};
   }
 
-  /// A new group with a corrected program would add its results to the old ones.
+  /// A new group with a corrected program would add its results to the old ones. It warns once.
   void warn_of_other_program(const GroupView& other, const std::string& input) {
     const CommitNote its = CommitNote::newest(other.record, input);
-    if (its.stage == run_.note.stage ||
+    if (has_warned_ || its.stage == run_.note.stage || !has_read_records(other.record, input) ||
         newest_mark(other.record, input).selection != run_.selection)
       return;
     for (const std::string& target : its.targets)
       if (run_.note.targets.contains(target) && !is_target_pattern(target) &&
-          topic_may_have_records(admin_, target))
+          topic_may_have_records(admin_, target) && !std::exchange(has_warned_, true))
         return run_.reporter.warning(
             fmt::format("group '{}' is new, but group '{}' has stored results for the same records "
                         "of '{}' in '{}', which may get results twice",
@@ -263,6 +270,7 @@ class RunRules {
   const StageRun& run_;
   const std::string& group_ = run_.group;
   StageMark mark_;
+  bool has_warned_ = false;  ///< See warn_of_other_program().
   std::map<std::string, TopicInfo> prefetched_;
   std::set<std::string> missing_;  ///< These topics of `mark_` do not exist.
 };

@@ -50,13 +50,13 @@ def earlier_stage_fails():
             ("tee t | diff - /dev/null | cat && cmp -s t /dev/null | cat", None), ("cat; false | cat || true", None),
             ("cat; { false || true; } | cat", None), ("cat || false | cat && true", None)), ("--exec", "--pipe")):
         group = next(names)
-        done = Run(f"spool consume in -g {group} --to {group} -q --strict {mode} {quote(command)}")
+        done = Run(f"spool consume in -g {group} --to {group}.out -q --strict {mode} {quote(command)}")
         assert failure in done.err if failure else not done.err, done
         equal((command, done.status, run(f"spool groups export {group}").out),
               (command, *((1, "in,0,0\n") if failure else (0, "in,0,3\n"))))
     assert not Path("published").exists()
     stops("spool consume in -g stream --to out --stream --exec '(cat; exit 3) | cat'", status=1)
-    run("spool consume in -g letters --to out --dead-letter dead --exec '(grep -v 2 || exit 22) | cat'")
+    run("spool consume in -g letters --to letters.out --dead-letter dead --exec '(grep -v 2 || exit 22) | cat'")
     equal(values("dead", """--jq '[., $headers["spool.dlq.exit-status"]]'"""), ['[2,"22"]'])
 
 
@@ -173,7 +173,7 @@ def first_retry_commits_the_start():
     run("seq 3 | spool produce in")
     for mode in MODES:
         group = next(names)
-        with running(f"spool consume in -g {group} --to {group} --retry-on 1 --retry-delay 1h {mode} false"):
+        with running(f"spool consume in -g {group} --to {group}.out --retry-on 1 --retry-delay 1h {mode} false"):
             eventually(mode, lambda group=group: Run(f"spool groups export {group}").out == "in,0,0\n")
 
 

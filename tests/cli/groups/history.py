@@ -56,12 +56,12 @@ class Application(Client):
 def test_the_listing(root):
     for run in both(root):
         run("produce t", text=numbers(9))
-        run("consume t -g g -c 2")
-        run("consume t -g g -c 0")
+        run("consume t -g g -c 2 --to out")
+        run("consume t -g g -c 0 --to out")
         equal((run("groups history g"), moves(run), list(run.folder.rglob("spool.history.*"))), ([], [], []))
         assert re.search("no recorded moves in '.+'\nhint: -b sees only", run.said), run.said
         run("consume t -g g -c 3 --to out --exec 'cat # secret'")
-        run("reset-offsets -g g -t t --to 1 -y")
+        run("reset-offsets -g g -t t --to 1 -y --force")
         run("groups delete g")
         user = pwd.getpwuid(os.geteuid()).pw_name
         equal([re.split(r"  +", re.sub(r"\d{4}-[-\d]+ [:\d]+", "TIME", line)) for line in run("groups history g")],
