@@ -76,8 +76,9 @@ def test_a_run_without_input_checks_the_job(root):
         assert "was made with --by" in run.said, run.said
         run("consume t -g other --state g.state --by .k --to out --from end", 4)
         assert "has the state of group 'g'" in run.said, run.said
-        run(f"{JOB} --where .k")
-        equal(run.said.count("was made with no --where"), 1)
+        run(f"{JOB} --where .k", 4)
+        assert "was made with no --where" in run.said, run.said
+        run("reset-offsets -g g --all-topics --to-current --execute")
         run(f"{JOB} --where .k --jq '.value *= 10'")
         equal(table(run), {"a": 20, "b": 10})
 

@@ -122,12 +122,12 @@ done
 
 # Nor is what a signal to the whole process group has ended.
 rm started
-start setsid spool consume in -g group --to cut --grace 1h \
+start setsid spool consume in -g group --to ended --grace 1h \
 	--exec 'trap "cat; exit 0" TERM; : >started; while :; do sleep 0.05; done' 2>err
 eventually 30 test -e started
 kill -TERM "-$pid"
 finish "$pid" 30
-expect_eq '' "$(got cut)"
+expect_eq '' "$(got ended)"
 
 # What a child prints after the command's exit is a result too.
 spool consume queue -g late -c 2 --to late --exec 'read n; (while kill -0 $$; do :; done; echo $n) 2>/dev/null &'

@@ -36,7 +36,7 @@ def test_a_run_to_many_topics_makes_few_requests(root):
         return collections.Counter(seen)
 
     # With new keys, each topic's keys are sampled too. The second time there are some.
-    for n, fields in enumerate(("value: .", "value: ., key: tostring", "value: ., key: tostring")):
+    for n, fields in enumerate(("value: .", "value: ., key: tostring", "key: tostring, value: .")):
         many = requests(f"many{n}", f'{{topic: "o-\\(.)", {fields}}}')
         one = requests(f"one{n}", f'{{topic: "o-0", {fields}}}')
         assert many.total() <= 3 * one.total(), (fields, many, one)

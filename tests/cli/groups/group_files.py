@@ -39,8 +39,8 @@ def deleted(run, group, then=""):
     others = files(run)
     # The job of record 1 fails once that of record 2 is in the job log.
     job = f"read n; [ $n != 1 ] || {{ until [ -s {group}.jobs ]; do sleep 0.02; done; exit 127; }}"
-    run(f"consume t -g {group} -c 1")
-    run(f"consume t -g {group} -j 2 --joblog {group}.jobs --to out --exec '{job}'", None)
+    run(f"consume t -g {group} -c 1 --to {group}.out")
+    run(f"consume t -g {group} -j 2 --joblog {group}.jobs --to {group}.out --exec '{job}'", None)
     run(f"groups delete {group}")
     if then:
         run(then)

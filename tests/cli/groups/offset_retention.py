@@ -97,7 +97,7 @@ def test_the_broker_takes_the_longer_retention(root):
     server = Server(run.folder / "log", *configs)
     run("produce t --value 1")
     for name, run.where in ("local", ["-d", "log"]), ("remote", ["-b", server.address]):
-        run(f"consume t -g {name}-stage --to out")
+        run(f"consume t -g {name}-stage --to {name}-out")
         run(f"consume t -g {name}-static -p 0")
         run(f"reset-offsets -g {name}-reset -t t --to 1 -y")
         run(f"groups copy {name}-stage {name}-copy")

@@ -11,10 +11,10 @@ SECRET = "it's line 4111"
 NUMBER = "--jq 'error(.card)'"
 JOBS = {
     f"consume t -g a --to out {NUMBER}": "t-0 offset 0: --jq: bad record",
-    f"consume t -g b --to out {NUMBER} --dead-letter dead --max-failures 1": "t-0 offset 0: --jq: processing failed",
+    f"consume t -g b --to out-b {NUMBER} --dead-letter dead --max-failures 1": "t-0 offset 0: --jq: processing failed",
     "consume t -g c --to out --exec cat --timestamp-from .card": "bad record",
-    "consume t -g d --to out --stream --exec cat --timestamp-from .card": "t-0 offset 0: bad record",
-    "consume t -g e --to out --pipe cat --timestamp-from .card": "bad record",
+    "consume t -g d --to out-d --stream --exec cat --timestamp-from .card": "t-0 offset 0: bad record",
+    "consume t -g e --to out-e --pipe cat --timestamp-from .card": "bad record",
     f"replay t --speed max --to-topic out {NUMBER}": "t-0 offset 0: --jq: bad record",
     "produce out in.csv --input csv --columns card:int": "'in.csv' line 2: bad record",
     "produce out --resume state --cursor-from .card -- cat in.json": "line 2: --cursor-from: bad record",

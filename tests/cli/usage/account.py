@@ -145,7 +145,7 @@ def test_what_stdout_refuses_is_not_written(root):
 def test_doubtful_results_get_a_warning(root):
     spool(root, "produce", "t", input=b"1\n2\n")
     for group, command, warning in ("a", r"printf 'a\n{\n}\n'", "indented JSON"), ("b", "cat", None):
-        _, said, _ = counted(["-d", root], "consume", "t", "-g", group, "--exec", command, "--to", "out")
+        _, said, _ = counted(["-d", root], "consume", "t", "-g", group, "--exec", command, "--to", group)
         equal([warning in line for line in said], [True] if warning else [])
 
 

@@ -134,7 +134,7 @@ def test_a_stage_into_fewer_partitions_is_silent(root):
     for at in locations(root):
         piped(*at, "produce", "t", "--partitions", "3", "-p", "0", stdin="a\n")
         for group, options in ("new", "--stream --exec cat"), ("a", "--stream --exec /bin/cat"), ("b", ""):
-            said = piped(*at, "consume", "t", "-g", group, "--to", "one", *options.split()).stderr
+            said = piped(*at, "consume", "t", "-g", group, "--to", f"{group}.out", *options.split()).stderr
             assert not said, (options, said)
 
 
