@@ -160,7 +160,8 @@ def reading_recipes():
                for document in READING_DOCUMENTS
                for language, block in blocks_of(document) if language == "console"
                for command in commands_of(language, textwrap.dedent(block))
-               if re.match(READS, command) and not re.search(NOT_PLAIN_READING, command.split("#")[0])]
+               if re.match(READS, command) and not re.search(NOT_PLAIN_READING, command.split("#")[0])
+               and not listed(NOT_REPEATABLE, command)]
     for option in "--where", "--last", "--last-per-key", "--to", "--resume", "--verbatim":
         assert any(option in recipe.split() for recipe in recipes), f"no recipe has {option}"
     return list(dict.fromkeys(recipes))
