@@ -187,9 +187,8 @@ class RunRules {
       if (!is_twin(other, input, run_.note) || is_copied(newest_mark(other->record, input), name))
         continue;
       OffsetsAfter starts;
-      for (const auto& [at, commit] : commits_in(other->record, input)) {
+      for (const auto& [at, commit] : commits_in(other->record, input))
         if (run_.partitions.contains(at)) starts[at] = std::nullopt;
-      }
       TRY_ASSIGN(const auto target, doubled_target(admin_, other->record, starts));
       // A new group may fill a target that has been emptied.
       if (starts.empty() || (!target && !is_copy && has_read_records(other->record, input)))
@@ -253,14 +252,18 @@ class RunRules {
       if (!move.command.starts_with(kDeleteGroupCommand) || is_other_range) return {};
       TRY_ASSIGN(const auto target, doubled_target(admin_, deleted, starts, run_.note.targets));
       if (!target) return {};
+      // A state would count the records twice, so such a stage is rebuilt instead.
+      const std::string again = run_.note.state
+                                    ? "after that, and " + rebuild_hint(group_)
+                                    : "to store the results again, run: " +
+                                          reset_command("-t " + input + " --to-earliest -y");
       return fail(
           Errc::kConflict,
           fmt::format("group '{}' was deleted, but '{}' still holds its results, so they "
                       "would be stored twice",
                       group_, *target),
           {"to go on where it was, run: " + reset_command(fmt::format("--undo={} -y", move.number)),
-           "to store the results again, run: " +
-               reset_command("-t " + input + " --to-earliest -y")});
+           again});
     }
     return {};
   }

@@ -93,11 +93,12 @@ def counts():
 def state_after_rewind():
     clicks()
     run(COUNT)
-    stops("spool reset-offsets -g g -t in:0 --shift-by -3 --execute").follow("afresh")
+    stops("spool reset-offsets -g g -t in:0 --shift-by -3 --execute").hint("--rebuild")
+    run("spool reset-offsets -g g --rebuild --discard --execute")
     run(COUNT)
     assert counts() == ["5", "5"]
-    undo = run("echo in,0,2 | spool reset-offsets -g g --from-file - --execute").option("--undo")
-    run(f"spool reset-offsets -g g {undo} --execute && {COUNT}")
+    stops("echo in,0,2 | spool reset-offsets -g g --from-file - --execute", status=4).rerun("--force")
+    run(f"spool reset-offsets -g g --undo --execute && {COUNT}")
     assert counts() == ["5", "5"]
 
 
@@ -111,7 +112,7 @@ def state_after_a_given_start():
 def rewind_without_state():
     clicks()
     run(f"{COUNT} && spool topics delete state --yes")
-    assert "count twice" not in run("spool reset-offsets -g g -t in --to-earliest --execute").err
+    assert "count twice" not in run("spool reset-offsets -g g -t in --to-earliest --execute --force").err
     run(COUNT)
     assert counts() == ["5", "5"]
 
@@ -119,10 +120,14 @@ def rewind_without_state():
 def state_without_offsets():
     clicks()
     run(f"{COUNT} && spool groups delete g --yes")
-    run(stops(COUNT).command("to continue").replace(" N ", " 5 "))
-    stops(COUNT).follow("afresh")
-    run(f"{COUNT} && spool groups delete g --yes")
+    stopped = stops(COUNT)
+    stopped.lacks("--to-earliest")
+    stopped.follow("where it was")
+    run(stopped.command("--rebuild") + " --execute")
+    run(COUNT)
     assert counts() == ["5", "5"]
+    # Kafka's own tools leave no history of a deletion.
+    run("spool groups delete g --yes && find log -name 'spool.history.*' -delete")
     clicks()
     for _ in range(2):
         run(stops(COUNT).command("to continue").replace(" N ", " 5 "))
@@ -146,10 +151,10 @@ def unfit_state_topic():
     stops(COUNT).follow("-p 2")
     run(COUNT)
     assert counts() == ["5", "5"]
-    other = COUNT.replace("-g g", "-g h")
+    other = COUNT.replace("-g g", "-g h").replace("--to out", "--to other")
     stops(other).hint("another topic")
     run("STATE=own " + other.replace("--state state", "--state own"))
-    assert counts() == ["5", "5"]
+    assert values("other", "--last-per-key") == ["5", "5"]
 
 
 main(undecodable, damaged, strict, refused_copy, no_offset, stored_offsets, idle_reader, state_after_rewind,
