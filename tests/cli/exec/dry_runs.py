@@ -111,6 +111,7 @@ def test_consume_and_replay(root):
         assert compare(run, "route", f"consume in -g @ -J --to @-0 --to @-1 {LETTERS} "
                        r"""--jq '{topic: "@-\(.n % 2)", key: .user, value: (., null)}'""")
         run("consume in -g begun -c 20")
+        run("reset-offsets -g begun --all-topics --to-current --execute")
         equal(len(compare(run, "begun", jobs[0])), 9)
 
 

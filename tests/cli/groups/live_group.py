@@ -92,7 +92,7 @@ def test_warning(root):
     equal(join(), "")
 
 
-def test_a_run_that_commits_warns_once(root):
+def test_a_run_that_commits_warns_once(root, target=("--commit", "written")):
     spool(root, "produce", "t", "--partitions", "2", "--partitioner", "rr", input=b"1\n2\n3\n4\n")
     server = Server(root)
     for partition in 0, 1:
@@ -100,10 +100,13 @@ def test_a_run_that_commits_warns_once(root):
     where = ("-b", server.address, QUICK_REBALANCE)
     start_member(*where, "-Xclient.id=billing")
     spool(root, "topics", "create", "out")
-    for target in ("--commit", "written"), ("--to", "out"):
-        spool(root, "produce", "t", "--partitioner", "rr", input=b"5\n6\n")
-        said = run_ok("consume", "t", "-g", "g", "-c", "1", *target, *where, XDG_STATE_HOME=root + "/state").stderr
-        equal((said.count("warning:"), "is in use by another application" in said), (1, True))
+    spool(root, "produce", "t", "--partitioner", "rr", input=b"5\n6\n")
+    said = run_ok("consume", "t", "-g", "g", "-c", "1", *target, *where, XDG_STATE_HOME=root + "/state").stderr
+    equal((said.count("warning:"), "is in use by another application" in said), (1, True))
+
+
+def test_a_stage_warns_once(root):
+    test_a_run_that_commits_warns_once(root, ("--to", "out"))
 
 
 if __name__ == "__main__":
