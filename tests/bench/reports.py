@@ -28,7 +28,8 @@ QUERY = """COPY (SELECT path, "at" // 3600 h, count(*), sum(bytes), quantile_dis
 
 def hit(n, paths, rng):
     """28 a second."""
-    return (f'{{"id":{n},"path":"/shop/item/{rng.randrange(paths) if paths else n}","user":"user-{rng.randrange(10**4)}",'
+    item = rng.randrange(paths) if paths else n
+    return (f'{{"id":{n},"path":"/shop/item/{item}","user":"user-{rng.randrange(10**4)}",'
             f'"bytes":{rng.randrange(10**5)},"ms":{rng.expovariate(0.02):.1f},"at":{1699999200 + n // 28}}}\n')
 
 

@@ -72,7 +72,8 @@ class Trial:
                                      ms[-(-95 * len(ms) // 100) - 1], len({row["user"] for row in rows})]))
         wanted = {"report": report, "sums": sums, "once": sorted({row["id"] for row in self.records})}
         zone = "set timezone = 'UTC';" * self.db.is_postgres
-        stored = [row.split("|") for row in self.db.sql(f"{zone} select shop, till, period, at_max, {COLUMNS} from report")]
+        query = f"{zone} select shop, till, period, at_max, {COLUMNS} from report"
+        stored = [row.split("|") for row in self.db.sql(query)]
         got = {"report": {tuple(row[:3]): (row[3][11:19], *rounded(row[4:])) for row in stored},
                "sums": dict(map(float, row.split("|")) for row in self.db.sql('select "user", value from sums')),
                "once": sorted(map(int, self.db.sql("select id from once")))}
@@ -167,7 +168,8 @@ def test_a_state_in_format_1_is_continued(root):
     db = Database(root)
     db.sql(FIXTURE.read_text())
     row = '{"shop":"a","till":1,"eur":0.1,"ms":%d,"user":"%s","at":"2026-01-30T0%d:00:00Z"}'
-    db("produce t --timestamp-from .at", text="\n".join([row % (1, "ana", 9), row % (2, "bob", 8), row % (6, "ana", 7)]))
+    rows = [row % (1, "ana", 9), row % (2, "bob", 8), row % (6, "ana", 7)]
+    db("produce t --timestamp-from .at", text="\n".join(rows))
     said = db.load("t", MEASURES)
     assert not re.search("warning|was made", said), said
     stored = db.sql(f"select till, at_max, {COLUMNS} from t")
