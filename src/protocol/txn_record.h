@@ -64,7 +64,7 @@ struct TxnRecord {
   TxnTime updated{0};
   std::optional<TxnTime> started;
   /// 2: the end of the last transaction has raised the epoch, and told its producer so. 1: a
-  /// timeout has raised it, and the producer may ask for it. 0: neither.
+  /// timeout or the producer's own init has raised it, and it may ask for it. 0: neither.
   std::int16_t client_version = 0;
   bool operator==(const TxnRecord&) const = default;
 

@@ -42,9 +42,9 @@ class Database(Shell):
         self(f"{self.job(name, group)} {options}", status)
         return self.said
 
-    def follow_hint(self):
-        """Runs the first command that the last messages offer."""
-        line = re.search(r"run: (spool .*)", self.said)[1]
+    def follow_hint(self, purpose=""):
+        """Runs the first command that the last messages offer for that purpose."""
+        line = re.search(purpose + r".*?run: (spool .*)", self.said)[1]
         subprocess.run(["sh", "-c", line], cwd=self.folder, check=True, capture_output=True,
                        env=os.environ | {"PATH": f"{Path(SPOOL).parent}:{os.environ['PATH']}"})
 

@@ -25,7 +25,9 @@ class PositionsTable {
     bool has_appended = false;
     bool is_of_other_table = false;  ///< The job has stored records, but the target had another id.
   };
-  [[nodiscard]] Result<JobFacts> facts_of(const std::string& job);
+  /// Only the positions in `topics`, which the run reads, say whether the table is another one.
+  [[nodiscard]] Result<JobFacts> facts_of(const std::string& job,
+                                          std::span<const std::string> topics);
   /// Fails with Errc::kConflict unless each position is the expected one. That also locks them.
   [[nodiscard]] Result<void> move(PositionMoves moves);
   /// Adds `history` to the positions that have moved.

@@ -1,5 +1,7 @@
 #include "engine/stores/table_totals.h"
 
+#include <cstring>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -33,22 +35,24 @@ namespace {
 /// PostgreSQL cannot index much more.
 constexpr std::size_t kTotalKeyBytesMax = 2000;
 
-/// Each term is `j` for JSON or else `s`, its size, a blank, and its text.
+/// Before each term's text stands twice its size, plus 1 for JSON. That never leaves the process.
 void pack_terms(const JsonResults& terms, std::string& out) {
+  std::size_t bytes = terms.entries.size() * sizeof(std::uint32_t);
+  for (const JsonResults::Entry& entry : terms.entries)
+    bytes += entry.size;
+  out.reserve(bytes);
   for (const JsonResults::Entry& entry : terms.entries) {
-    (out += entry.is_json ? 'j' : 's').append(fmt::format_int(entry.size).c_str()) += ' ';
-    out += terms.text_of(entry);
+    const auto head = static_cast<std::uint32_t>(entry.size * 2 + (entry.is_json ? 1 : 0));
+    out.append(reinterpret_cast<const char*>(&head), sizeof head).append(terms.text_of(entry));
   }
 }
 void unpack_terms(std::string_view packed, JsonResults& out) {
   out.text = packed;
   out.entries.clear();
-  while (!packed.empty()) {
-    JsonResults::Entry& entry = out.entries.emplace_back();
-    entry.is_json = packed[0] == 'j';
-    (void)number(take_field(packed).substr(1), entry.size);
-    entry.begin = out.text.size() - packed.size();
-    packed.remove_prefix(entry.size);
+  for (std::size_t at = 0; at < packed.size(); at += out.entries.back().size) {
+    std::uint32_t head = 0;
+    std::memcpy(&head, packed.data() + at, sizeof head);
+    out.entries.push_back({at += sizeof head, head / 2, head % 2 == 1});
   }
 }
 

@@ -35,7 +35,7 @@ def kill_at_each(db, job, calls, stored):
                 db("reset-offsets -g t -t t --to-current --execute")
                 db(job, None)
                 if "would double" in db.said:
-                    db.follow_hint()
+                    db.follow_hint("to continue")
             db(job)
             equal(sorted(stored()), list(range(sent)))
             if done.returncode == 0:

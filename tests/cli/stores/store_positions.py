@@ -38,6 +38,19 @@ def on_each_backend(root):
     return Database(root), Database(root, served=True, local=True), Database(root, served=True)
 
 
+def test_a_topic_that_the_group_no_longer_reads_does_not_block_a_new_table(root):
+    db = Database(root)
+    feed(db, 1)
+    db.feed("other", '{"n":2}')
+    db.load("t")
+    db(f"consume other -g t --to-table t --db {db.db}")
+    db.sql("drop table t")
+    assert "was dropped" in db.load("t", status=3)
+    db.follow_hint()
+    db.load("t")
+    equal(rows(db), [1])
+
+
 def test_resets(root):
     for db in on_each_backend(root):
         db.sql("create table t (n integer); create table second (n integer)")
@@ -54,6 +67,7 @@ def test_resets(root):
         db.follow_hint()
         equal((db.load("t"), rows(db)), ("", [1, 2, 3]))
         assert "group 't' has stored" in db.load("t", status=4, group="new")
+        assert "go on with -g t" in db.said and "empty" not in db.said, db.said
 
         db.sql("drop table t; create table t (n integer)")
         assert "was recreated" in db.load("t", status=4), db.said

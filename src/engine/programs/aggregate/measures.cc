@@ -180,7 +180,8 @@ void Measures::save(std::string_view state, std::string& out) const {
     const Measure& measure = options_.measures[i];
     if (part != state.data()) out += ';';
     if (const TimeExtremes* const times = times_of_part(measure, part)) return times->save(out);
-    measure.has_sketch() ? part_at<Sketch>(part).save(out) : part_at<Stats>(part).save(out);
+    measure.has_sketch() ? part_at<Sketch>(part).save(kind_of_sketch(measure), out)
+                         : part_at<Stats>(part).save(out);
   });
 }
 

@@ -1,21 +1,22 @@
 #pragma once
 /// The states of --distinct and of percentiles. Each is exact up to 4,096 different values, and has
-/// a bounded size. Its bytes depend only on the values that were added, and not on their order, so
-/// neither a restart nor the merging of partitions changes a result.
+/// a bounded size. Its saved form depends only on the values that were added, and not on their
+/// order, so neither a restart nor the merging of partitions changes a result.
 
 #include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace spool {
 
-/// It lives in the bytes of a row, where its items follow it.
+/// It lives in the bytes of a row, where a hash table of its items follows it.
 ///
-/// - Values are kept as sorted hashes. Beyond 4,096, they become the 32,768 registers of a
+/// - Values are kept as hashes. Beyond 4,096, they become the 32,768 registers of a
 ///   HyperLogLog, whose standard error is 0.6%.
-/// - Numbers are kept in sorted bins, each with a count and its greatest number. The numbers of a
+/// - Numbers are kept in bins, each with a count and its greatest number. The numbers of a
 ///   bin differ only in their lowest `level_` bits, and the level is the lowest that needs at most
 ///   4,096 bins. So positive numbers within a factor of 10^9 keep at least 7 bits, which is 0.8%.
 class [[gnu::packed]] Sketch {
@@ -39,23 +40,29 @@ class [[gnu::packed]] Sketch {
   void append_median(std::string& out) const;
   [[nodiscard]] bool is_exact() const { return level_ == 0; }
 
-  /// The saved form is the level, a blank, and the items in base64.
-  void save(std::string& out) const;
+  /// The saved form is the level, a blank, and the sorted items in base64.
+  void save(Kind kind, std::string& out) const;
   [[nodiscard]] static bool load(Kind kind, std::string_view text, std::string& out);
 
  private:
+  /// Appends a sketch of that level, with the items and with room for one more.
   template <class Item>
-  [[nodiscard]] std::span<Item> items() const;
+  static void append_table(std::span<const Item> items, std::uint8_t level, std::string& out);
   template <class Item>
-  void insert(Item* at, Item item);
+  [[nodiscard]] std::span<Item> slots() const;
+  /// Returns the slot that has the item with this key, or else the free one in which it belongs.
+  template <class Item>
+  [[nodiscard]] Item& slot_of(std::uint64_t key);
+  template <class Item>
+  [[nodiscard]] std::vector<Item> items() const;
+  template <class Item>
+  [[nodiscard]] std::vector<Item> sorted_items() const;
   void add_to_registers(std::uint64_t hash);
   void merge_bins();
-  [[nodiscard]] std::uint64_t count_numbers() const;
-  [[nodiscard]] double number_at(std::uint64_t rank) const;
 
-  std::uint32_t capacity_ = 0;  ///< Both count bytes.
-  std::uint32_t used_ = 0;
-  std::uint8_t level_ = 0;  ///< It is 0 as long as the sketch is exact.
+  std::uint32_t capacity_ = 0;  ///< It counts bytes.
+  std::uint32_t count_ = 0;     ///< It counts items, and stays at its maximum with registers.
+  std::uint8_t level_ = 0;      ///< It is 0 as long as the sketch is exact.
 };
 
 }  // namespace spool

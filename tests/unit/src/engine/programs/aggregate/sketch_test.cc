@@ -28,7 +28,7 @@ class OwnedSketch {
   }
   std::string saved() {
     std::string out;
-    (*this)->save(out);
+    (*this)->save(kind_, out);
     return out;
   }
   bool load(const std::string& text) {
