@@ -35,6 +35,7 @@ def test_unencoded_results(root):
         for n, options in enumerate(("--jq . --to json", "--where .n --to o-avro", "--key-from .n --to o-avro",
                                      "--jq . --to o-avro --to-value-schema r.avsc")):
             equal((run(f"consume in -g h{n} {AVRO} {options}"), run.said), ([], ""))
+            run(f"groups delete h{n} -y")  # The next program for the same target would get a warning.
         equal(run(f"consume o-avro {AVRO} --skip-undecodable --jq .n"), ["1"] * 4)
 
 

@@ -45,7 +45,7 @@ def test_who_repeats(root):
     run, _, repeats = proxied(root)
     member, outsider = [(True, 10)], [(False, 10)]
     for line, status, wanted in (("consume t -g g -c 1", 0, member), ("consume t -g g --exec false", 1, member),
-                                 ("consume t -g g --to out", 0, member), ("consume t -g g --to out", 0, member),
+                                 ("consume t -g s --to out", 0, member), ("consume t -g s --to out", 0, member),
                                  ("consume t -g static -p 0", 0, outsider), ("groups copy g copy", 0, outsider),
                                  ("reset-offsets -g g -t t --to 1 -y", 0, outsider), ("consume t -g g --peek", 0, []),
                                  ("consume t -g g --commit never -f -c 1", 0, [])):

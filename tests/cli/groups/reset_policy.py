@@ -18,11 +18,11 @@ def shells(root):
 def test_deleted_offset(root):
     for run in shells(root):
         run("produce t", text="0\n1\n2\n3\n")
-        for holder in "-g a", "-g b", "--offsets-file file":
+        for holder in "-g a", "-g b", "-g stage --to out", "--offsets-file file":
             run(f"consume t {holder} -c 1")
         run("consume t -g level -c 3")
         run("topics trim t -o 3 -y")
-        for more in "-g a", "-g a -f", "-g a --to out", "--offsets-file file":
+        for more in "-g a", "-g a -f", "-g stage --to out", "--offsets-file file":
             equal(run(f"consume t --reset error {more}", 1), [])
             assert "offsets 1 to 2 were deleted" in run.said and "--reset earliest" in run.said, run.said
         for more in "-g a --reset earliest", "-g b --reset latest":

@@ -102,7 +102,7 @@ says 2 "did you mean '--offset'?" consume logins --ffset 1
 says 2 "did you mean '--from-beginning'?" consume logins --from-begining
 says 2 "did you mean '--max-messages'?" consume logins --max-mesage 1
 # An option that only rhymes, or shares the dashes and little else, is no suggestion.
-for option in --session --sum --sort --mount; do
+for option in --session --swim --sort --mount; do
 	says 2 "unknown option '$option' hint: see 'spool consume -h'" consume logins "$option"
 done
 says 2 "unknown action 'lsit' hint: did you mean 'list'?" topics lsit

@@ -130,7 +130,7 @@ def check_other_subjects(fixture):
         text = output(f"spool {command} -h", fixture)
         also = re.search(r"\n\nAlso: (.*\n(?: .*\n)?)All options: .*\n\Z", text)
         assert also and all(subject in also[1] for subject in subjects.split()), text
-        options = re.findall(r"^  +(?:-., )?(--[a-z-]+)", output(f"spool {command} --help", fixture), re.M)
+        options = re.findall(r"(?:^  +(?:-., )?|, )(--[a-z-]+)", output(f"spool {command} --help", fixture), re.M)
         assert set(re.findall(r"--[a-z-]+", also[1])) <= set(options), text
 
 

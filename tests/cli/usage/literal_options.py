@@ -17,6 +17,8 @@ def test_no_option_takes_another_as_its_value(root):
         text = subprocess.check_output([SPOOL, command, "--help"], text=True)
         options = re.findall(r"^ +(?:-\w, )?(--[a-z-]+) [A-Z]", text, re.MULTILINE)
         assert len(options) > 5, text
+        # Without a value, these two count the records and print all columns.
+        options = [option for option in options if command != "consume" or option not in ("--count", "--csv")]
         for option, following in zip(options, ["--quiet", "-q", "-qv", "--timeout=1s"] * len(options), strict=False):
             run(f"{command} t {option} {following} x", 2)
             assert re.search("needs a value|takes two words", run.said), (command, option, run.said)
