@@ -13,6 +13,10 @@ export CCACHE_SLOPPINESS=pch_defines,time_macros
 # compiler, a precompiled header depends on the times of its files, so no new clone would get a hit.
 [ "$compiler_id" != GNU ] || export CCACHE_COMPILERTYPE=gcc
 
+# GCC recognizes a `#pragma once` file in a precompiled header by the checksum of its text. So such a
+# header is never found by its preprocessed text, which is the same after a change to a comment.
+case " $* " in *" -x c++-header "*) export CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled ;; esac
+
 # Clang's precompiled headers contain the paths of their clone. So they are cached for that clone
 # alone, and the files that use one depend on a checksum of its text instead.
 export CCACHE_PCH_EXTSUM=1
