@@ -7,7 +7,8 @@
 #include <vector>
 
 #include "engine/stores/database.h"
-#include "engine/stores/record_store.h"
+#include "engine/stores/row_headers.h"
+#include "record/record.h"
 
 namespace spool {
 

@@ -16,6 +16,7 @@
 #include "engine/programs/job_log.h"
 #include "engine/programs/jobs/job_notices.h"
 #include "engine/programs/kept/finished_job_cache.h"
+#include "engine/programs/line_limit.h"
 #include "engine/programs/partition_jobs.h"
 #include "engine/programs/poison_pill_detector.h"
 #include "engine/programs/program_state.h"

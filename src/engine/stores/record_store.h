@@ -31,12 +31,6 @@ struct StoreItem {
   std::vector<std::string> json_strings = {};   ///< These are the values of kJsonStringHeader.
   std::shared_ptr<const HeldRecord> held = {};  ///< for a program that runs once it has its state
 };
-/// It names a column whose null is JSON's and not SQL's, which the row itself cannot show.
-inline constexpr std::string_view kJsonNullHeader = "spool.json-null";
-/// It names a JSON column whose value is a string that begins like an object or an array.
-inline constexpr std::string_view kJsonStringHeader = "spool.json-string";
-/// Every record of `produce --from-table` has it.
-inline constexpr std::string_view kCaptureOpHeader = "spool.op";
 using StoreItems = std::span<const StoreItem* const>;
 
 /// How far one group has stored one partition.

@@ -5,6 +5,7 @@
 
 #include "base/shell_words.h"
 #include "engine/programs/guards/table_rules.h"
+#include "engine/stores/row_headers.h"
 #include "format/jq/program_facts.h"
 #include "format/json_record.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/job_pulse.h"
 #include "engine/consume/field_notice.h"
-#include "engine/programs/command_output.h"
+#include "engine/programs/line_limit.h"
 #include "format/escapes.h"
 #include "runtime/commit_policy.h"
 
