@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "endpoint/endpoint.h"
-#include "engine/consume/consume_options.h"
 #include "engine/health/job_report.h"
+#include "engine/job/consume_options.h"
 
 namespace spool {
 

@@ -12,7 +12,7 @@
 #include "base/csv.h"
 #include "cli/console.h"
 #include "cli/context.h"
-#include "engine/stages/stage_rules.h"
+#include "engine/rebuild/stage_rules.h"
 
 namespace spool {
 namespace {

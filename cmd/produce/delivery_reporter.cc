@@ -7,7 +7,7 @@
 
 #include "cli/console.h"
 #include "cli/context.h"
-#include "engine/consume/record_decoder.h"
+#include "engine/sources/topics/record_decoder.h"
 
 namespace spool {
 

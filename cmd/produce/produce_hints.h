@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "cli/context.h"
-#include "engine/files/text_sink.h"
+#include "engine/sources/files/text_sink.h"
 #include "format/framing.h"
 #include "produce/produce_options.h"
 

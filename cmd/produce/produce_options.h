@@ -2,8 +2,8 @@
 /// Reads the options of produce, and checks them against each other before anything is read.
 
 #include "cli/options.h"
-#include "engine/files/file_checkpoint.h"
 #include "engine/produce/produce_options.h"
+#include "engine/sources/files/file_checkpoint.h"
 
 namespace spool {
 

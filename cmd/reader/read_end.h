@@ -5,8 +5,8 @@
 
 #include "backend/consumer.h"
 #include "cli/context.h"
-#include "engine/consume/consume_options.h"
-#include "engine/consume/record_filter.h"
+#include "engine/job/consume_options.h"
+#include "engine/sources/topics/record_filter.h"
 #include "runtime/output.h"
 
 namespace spool {

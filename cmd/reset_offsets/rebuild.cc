@@ -5,7 +5,7 @@
 #include "base/shell_words.h"
 #include "cli/console.h"
 #include "commands.h"
-#include "engine/stages/rebuild_steps.h"
+#include "engine/rebuild/rebuild_steps.h"
 
 namespace spool {
 namespace {

@@ -1,12 +1,12 @@
 // The input is a frame of PostgreSQL's logical replication. A change of a row must be the only
 // encoding of what was parsed, and its cells are then converted as each type.
 
-#include "engine/capture/pgoutput.h"
+#include "engine/sources/tables/pgoutput.h"
 
 #include <string>
 
 #include "base/check.h"
-#include "engine/capture/row_format.h"
+#include "engine/sources/tables/row_format.h"
 #include "format/json_members.h"
 #include "fuzz/targets.h"
 

@@ -1,1 +1,2 @@
+# Backups of a live log directory, and restoring them.
 spool_extend(spool_engine)

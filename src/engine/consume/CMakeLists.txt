@@ -1,5 +1,2 @@
-spool_library(spool_consume
-  HOT column_scan.cc table_loader.cc topic_tail.cc last_per_key.cc format_out.cc print*.cc record_*.cc
-      loop/record_feed.cc loop/stdout_sink.cc
-  PUBLIC spool_format
-  PRIVATE PkgConfig::XXHASH date::date)
+# The loop of `spool consume`, which feeds a sink from topics, and its ending.
+spool_extend(spool_consume HOT record_feed.cc)

@@ -5,7 +5,7 @@
 /// the group, and calls decide_exit().
 
 #include "base/reporter.h"
-#include "engine/consume/options/job_options.h"
+#include "engine/job/job_options.h"
 
 namespace spool {
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "engine/files/input.h"
+#include "engine/sources/files/input.h"
 
 namespace spool {
 namespace {

@@ -5,7 +5,7 @@
 #include "backend/resume/job_mirror.h"
 #include "backend/resume/other_job.h"
 #include "backend/resume/saved_path.h"
-#include "engine/files/file_finder.h"
+#include "engine/sources/files/file_finder.h"
 
 namespace spool {
 namespace {

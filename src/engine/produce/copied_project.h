@@ -7,7 +7,7 @@
 #include <string>
 
 #include "backend/resume/resume_file.h"
-#include "engine/files/file_options.h"
+#include "engine/sources/files/file_options.h"
 
 namespace spool {
 

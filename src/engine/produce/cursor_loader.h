@@ -6,7 +6,7 @@
 
 #include "engine/produce/program_load_sink.h"
 #include "engine/produce/record_loader.h"
-#include "engine/programs/cursor/page_cutter.h"
+#include "engine/sources/cursor/page_cutter.h"
 
 namespace spool {
 

@@ -5,7 +5,7 @@
 #include <cstring>
 #include <numeric>
 
-#include "engine/files/input.h"
+#include "engine/sources/files/input.h"
 
 namespace spool {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "backend/producer.h"
-#include "engine/files/input.h"
+#include "engine/sources/files/input.h"
 
 namespace spool {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "backend/producer.h"
-#include "engine/consume/record_filter.h"
+#include "engine/sources/topics/record_filter.h"
 
 namespace spool {
 

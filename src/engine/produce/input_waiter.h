@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "engine/files/input.h"
 #include "engine/produce/load_observer.h"
 #include "engine/produce/produce_options.h"
+#include "engine/sources/files/input.h"
 
 namespace spool {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/files/text_sink.h"
+#include "engine/sources/files/text_sink.h"
 #include "runtime/progress_meter.h"
 #include "store/store.h"
 

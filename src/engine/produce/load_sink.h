@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "engine/produce/bad_record_handler.h"
-#include "engine/programs/input_queue.h"
+#include "engine/sinks/topic/input_queue.h"
 #include "format/byte_scan.h"
 
 namespace spool {

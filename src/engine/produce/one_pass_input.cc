@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "engine/files/file_loader.h"
+#include "engine/sources/files/file_loader.h"
 #include "format/readers/indented_json.h"
 #include "runtime/write_all.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
-#include "engine/files/file_names.h"
+#include "engine/sources/files/file_names.h"
 
 namespace spool {
 namespace {

@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/files/file_loader.h"
 #include "engine/produce/load_sink.h"
 #include "engine/produce/result_hooks.h"
-#include "engine/programs/cursor/refetched_results.h"
+#include "engine/sources/cursor/refetched_results.h"
+#include "engine/sources/files/file_loader.h"
 #include "format/jq/program_facts.h"
 
 namespace spool {

@@ -13,7 +13,7 @@
 
 #include "engine/produce/input_filter.h"
 #include "engine/produce/load_target.h"
-#include "engine/programs/program_driver.h"
+#include "engine/sinks/topic/program_driver.h"
 
 namespace spool {
 

@@ -8,8 +8,8 @@
 /// - it lacks a key that the target needs; or
 /// - a broker refused it in an earlier attempt.
 
-#include "engine/programs/records/record_shaper.h"
 #include "engine/replay/replay_dead_letters.h"
+#include "engine/shaping/record_shaper.h"
 #include "format/schema/copied_ids.h"
 
 namespace spool {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "engine/consume/compacted_topics.h"
-#include "engine/programs/guards/framed_targets.h"
+#include "engine/sources/topics/compacted_topics.h"
+#include "engine/stages/core/framed_targets.h"
 
 namespace spool {
 

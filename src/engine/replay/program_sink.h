@@ -2,9 +2,9 @@
 /// Gives the records of a replay to its program (--exec, --pipe or --jq). ReplayLoop calls it, and
 /// it calls the ProgramDriver, which runs the program and stores the results in the targets.
 
-#include "engine/programs/guards/delimiter_guard.h"
-#include "engine/programs/program_text.h"
 #include "engine/replay/replay_dead_letters.h"
+#include "engine/stages/core/delimiter_guard.h"
+#include "engine/stages/core/program_text.h"
 #include "format/schema/copied_ids.h"
 
 namespace spool {

@@ -9,9 +9,9 @@
 ///   3. The target makes the records durable.
 ///   4. The source positions are saved.
 
-#include "engine/programs/program_driver.h"
 #include "engine/replay/replay_sink.h"
 #include "engine/replay/replay_targets.h"
+#include "engine/sinks/topic/program_driver.h"
 #include "runtime/commit_policy.h"
 #include "runtime/restarts.h"
 

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "engine/programs/dry_run/printing_producer.h"
 #include "engine/replay/restored_dead_letters.h"
+#include "engine/sinks/topic/printing_producer.h"
 
 namespace spool {
 namespace {

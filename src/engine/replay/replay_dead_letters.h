@@ -10,9 +10,9 @@
 #include <memory>
 #include <vector>
 
-#include "engine/programs/dead_letter.h"
-#include "engine/programs/record_copy.h"
 #include "engine/replay/replay_checkpoints.h"
+#include "engine/stages/core/dead_letter.h"
+#include "engine/stages/core/record_copy.h"
 #include "runtime/engine_context.h"
 
 namespace spool {

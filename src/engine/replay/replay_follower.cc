@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/consume/field_notice.h"
+#include "engine/job/field_notice.h"
 
 namespace spool {
 namespace {

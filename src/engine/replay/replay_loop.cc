@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "base/human_time.h"
-#include "engine/consume/read_range.h"
-#include "engine/consume/topic_tail.h"
+#include "engine/sources/topics/read_range.h"
+#include "engine/sources/topics/topic_tail.h"
 
 namespace spool {
 namespace {

@@ -7,9 +7,9 @@
 
 #include <optional>
 
-#include "engine/consume/record_decoder.h"
 #include "engine/replay/pacer.h"
 #include "engine/replay/replay_readers.h"
+#include "engine/sources/topics/record_decoder.h"
 
 namespace spool {
 

@@ -3,8 +3,8 @@
 /// partition, which is only open meanwhile. With it, each partition with new records gets a turn of
 /// about 1 MiB, so that none starves.
 
-#include "engine/consume/source/record_source.h"
 #include "engine/replay/replay_follower.h"
+#include "engine/sources/topics/record_source.h"
 
 namespace spool {
 

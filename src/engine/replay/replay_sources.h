@@ -16,9 +16,9 @@
 #include "backend/partition_reader.h"
 #include "backend/producer.h"
 #include "backend/resume/unseen_restores.h"
-#include "engine/consume/source/follow_end.h"
-#include "engine/consume/topic_finder.h"
 #include "engine/replay/replay_options.h"
+#include "engine/sources/topics/follow_end.h"
+#include "engine/sources/topics/topic_finder.h"
 #include "runtime/progress_meter.h"
 
 namespace spool {

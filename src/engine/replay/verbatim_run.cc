@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 
 #include "engine/backup/closing.h"
-#include "engine/consume/compaction_race_check.h"
 #include "engine/replay/copied_offsets.h"
 #include "engine/replay/provisional_markers.h"
+#include "engine/sources/topics/compaction_race_check.h"
 
 namespace spool {
 namespace {

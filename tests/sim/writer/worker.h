@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "engine/programs/process.h"
+#include "engine/process/process.h"
 #include "world.h"
 
 namespace spool::sim {

@@ -9,7 +9,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "engine/files/file_decompressor.h"
+#include "engine/sources/files/file_decompressor.h"
 #include "record/builder.h"
 #include "record/rewriter.h"
 

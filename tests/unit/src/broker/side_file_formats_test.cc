@@ -4,7 +4,7 @@
 
 #include "base/encoding.h"
 #include "broker/replication/directory_stamp.h"
-#include "engine/programs/held_results.h"
+#include "engine/sinks/topic/held_results.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

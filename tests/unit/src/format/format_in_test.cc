@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/consume/format_out.h"
+#include "engine/text/format_out.h"
 
 namespace spool {
 namespace {

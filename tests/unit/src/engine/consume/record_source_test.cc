@@ -1,6 +1,6 @@
 /// In which order a RecordSource returns the records, and what it leaves behind after a merge.
 
-#include "engine/consume/source/record_source.h"
+#include "engine/sources/topics/record_source.h"
 
 #include <random>
 

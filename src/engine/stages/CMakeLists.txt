@@ -1,1 +1,0 @@
-spool_extend(spool_engine)
