@@ -26,17 +26,20 @@ class RowScout {
       scan_next();
   }
 
+  /// A row's slot, entry and bytes are each fetched two records after the one before.
   void lend(const RecordView& record) {
     scan_next();
-    lookup_.table->prefetch_row(slot(kLead / 2).hash);
+    slot(2).row = rows_.prefetch_row(slot(2).hash);
+    rows_.prefetch_bytes(slot(4).row);
     if (lent_.lend(record)) document_.resume(slot(kLead).fields);
   }
 
  private:
-  static constexpr std::size_t kLead = 4;
+  static constexpr std::size_t kLead = 6;
   struct Scanned {
     jq::Document::Fields fields;  ///< It is empty if the record was not scanned.
-    std::uint64_t hash = 0;
+    std::uint32_t hash = 0;
+    StringTable::Id row = StringTable::kNone;
   };
 
   Scanned& slot(std::size_t age) { return ring_[(scanned_ - 1 - age) % ring_.size()]; }
@@ -49,16 +52,19 @@ class RowScout {
     if (record == nullptr || !lent_.lend(*record) || !document_.scan(*record->value) ||
         !document_.find(*lookup_.operands[0], key))
       return;
-    if (key.is(jq::Kind::kString) || key.is(jq::Kind::kNumber))
-      out.hash = lookup_.table->prefetch_slot(key.text());
+    if (key.is(jq::Kind::kString) || key.is(jq::Kind::kNumber)) {
+      out.hash = StringTable::hash_of(key.text());
+      rows_.prefetch_slot(out.hash);
+    }
     document_.save(out.fields);
   }
 
   const jq::Node& lookup_;
+  const StringTable& rows_ = lookup_.table->rows();
   RecordIterator ahead_;
   LentRecords& lent_;
   jq::Document& document_ = jq::value_document();
-  std::array<Scanned, 2 * kLead> ring_;
+  std::array<Scanned, 8> ring_;
   std::size_t scanned_ = 0;
 };
 

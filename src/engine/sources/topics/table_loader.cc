@@ -71,7 +71,7 @@ Result<void> check_lost_rows(Backend& backend, const TopicInfo& topic) {
 /// Lets the cache misses of a batch overlap, which are most of the time of LookupTable::put().
 void prefetch_rows(const LookupTable& table, RecordIterator records) {
   while (const RecordView* const record = records.next())
-    if (record->key) table.prefetch(*record->key);
+    if (record->key) table.rows().prefetch_slot(StringTable::hash_of(*record->key));
 }
 
 }  // namespace

@@ -79,7 +79,7 @@ Result<void> Aggregator::read(JsonInput& input) {
 
 [[gnu::always_inline]] inline Aggregator::Row Aggregator::find(std::int64_t start,
                                                                std::string_view key,
-                                                               StateTable::Id guess) {
+                                                               StringTable::Id guess) {
   const Row row = states_.find(start, key, guess);
   if (row.exists() || options_.keys.size() < 2) return row;
   for (const std::string& spelling : key_types_.other_spellings(key))
@@ -278,7 +278,7 @@ void Aggregator::add_to_each_key(const JsonResults& terms) {
 /// Returns false if the term needs the usual path.
 [[gnu::always_inline]] inline bool Aggregator::add_term(const TermRun::Term& term,
                                                         std::span<const Measures::Value> values,
-                                                        StateTable::Id guess) {
+                                                        StringTable::Id guess) {
   current_.time = term.time;
   if ((length_ms_ > 0 && !find_window(term.time)) || !measures_.admits(values)) return false;
   const Row row = find(current_.start, term.key.text, guess);
@@ -304,10 +304,10 @@ std::size_t Aggregator::add_run(const RecordRun& run) {
   if (states_.added_bytes() > next_check_bytes_ + 2 * kBytesPerMemoryCheck) return 0;
   const auto& term_run = static_cast<const TermRun&>(run);
   const auto terms = term_run.terms();
-  std::array<StateTable::Id, 4 * kLead> guesses;
-  guesses.fill(StateTable::kNone);
-  const auto guess = [&](std::size_t i) -> StateTable::Id& { return guesses[i % guesses.size()]; };
-  const StateTable* table = nullptr;
+  std::array<StringTable::Id, 4 * kLead> guesses;
+  guesses.fill(StringTable::kNone);
+  const auto guess = [&](std::size_t i) -> StringTable::Id& { return guesses[i % guesses.size()]; };
+  const StringTable* table = nullptr;
   for (std::size_t i = 0; i < terms.size(); ++i) {
     if (i + 3 * kLead < terms.size()) {
       if (i % guesses.size() == 0) table = states_.table_of(current_.start);

@@ -106,7 +106,7 @@ class Aggregator {
   [[nodiscard]] Result<void> read_terms(const JsonInput& input);
   [[nodiscard]] Result<void> evaluate_read(JsonInput input, JsonResults& out);
   [[nodiscard]] Row find(std::int64_t start, std::string_view key,
-                         StateTable::Id guess = StateTable::kNone);
+                         StringTable::Id guess = StringTable::kNone);
   [[nodiscard]] Result<void> find_window(std::int64_t time);
   [[nodiscard]] std::string_view find_recent(std::string_view key);
   [[nodiscard]] std::span<const JsonResults::Entry> keys_in(const JsonResults& terms) const {
@@ -119,7 +119,7 @@ class Aggregator {
   [[nodiscard]] bool add_to_sum(std::string_view state, const Measures::Value& term);
   void note_time() { recent_times_[kept_++ % recent_times_.size()] = current_.time; }
   [[nodiscard]] bool add_term(const TermRun::Term& term, std::span<const Measures::Value> values,
-                              StateTable::Id guess);
+                              StringTable::Id guess);
   [[nodiscard]] Result<bool> compute_next(const JsonInput& input, JsonResults& out);
   [[nodiscard]] Result<void> compute_appended(JsonInput input);
   [[nodiscard]] Result<void> run_programs(JsonInput& input, JsonResults& out);

@@ -47,7 +47,7 @@ bool TermRun::keep(const JsonInput& input) {
     value.text = copy(value.text);
   }
   key.text = copy(key.text);
-  terms_.push_back({input.record->timestamp.value(), key, StateTable::hash_of(key.text)});
+  terms_.push_back({input.record->timestamp.value(), key, StringTable::hash_of(key.text)});
   return true;
 }
 

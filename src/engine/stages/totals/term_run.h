@@ -20,7 +20,7 @@ class TermRun final : public RecordRun {
   struct Term {
     std::int64_t time;
     TotalKey key;
-    std::uint32_t hash;  ///< It is StateTable::hash_of() the key.
+    std::uint32_t hash;  ///< It is StringTable::hash_of() the key.
   };
   /// There is one for each selected record.
   [[nodiscard]] std::span<const Term> terms() const { return terms_; }

@@ -18,22 +18,22 @@ bool is_row_needed(std::string_view state, unsigned flags) {
 
 }  // namespace
 
-WindowedStates::Row WindowedStates::row_at(std::int64_t start, Window& window, StateTable::Id id) {
-  StateTable& table = window.table;
-  return {start, table.key(id), table.state(id), table.flags(id) & kAllFlags, &window, id};
+WindowedStates::Row WindowedStates::row_at(std::int64_t start, Window& window, StringTable::Id id) {
+  StringTable& table = window.table;
+  return {start, table.key(id), table.value(id), table.flags(id) & kAllFlags, &window, id};
 }
 
 WindowedStates::Row WindowedStates::find(std::int64_t start, std::string_view key,
-                                         StateTable::Id guess) {
+                                         StringTable::Id guess) {
   const auto found = windows_.find(start);
   if (found == windows_.end()) return {start, key};
-  const StateTable::Id id = found->second.table.find(key, guess);
-  if (id == StateTable::kNone) return {.start = start, .key = key, .window = &found->second};
+  const StringTable::Id id = found->second.table.find(key, guess);
+  if (id == StringTable::kNone) return {.start = start, .key = key, .window = &found->second};
   return row_at(start, found->second, id);
 }
 
 /// Also lists the row as pending and as unsaved, if it has become so.
-void WindowedStates::set_flags(std::int64_t start, Window& window, StateTable::Id id,
+void WindowedStates::set_flags(std::int64_t start, Window& window, StringTable::Id id,
                                unsigned flags) {
   if (is_saved_) flags |= kUnsaved;
   const unsigned added = flags & ~window.table.flags(id);
@@ -51,7 +51,7 @@ void WindowedStates::set_flags(std::int64_t start, Window& window, StateTable::I
 
 char* WindowedStates::edit(const Row& row) {
   set_flags(row.start, *row.window, row.id, row.flags | kPending);
-  return row.window->table.edit_state(row.id);
+  return row.window->table.edit_value(row.id);
 }
 
 void WindowedStates::put(const Row& row, unsigned flags, std::string_view state) {
@@ -65,13 +65,13 @@ void WindowedStates::put(const Row& row, unsigned flags, std::string_view state)
   }
   if (!is_needed && !is_saved_) return row.window->table.erase(row.id);
   if (state.size() > row.state.size()) added_bytes_ += state.size() - row.state.size();
-  row.window->table.set_state(row.id, state);
+  row.window->table.set_value(row.id, state);
   set_flags(row.start, *row.window, row.id, flags);
 }
 
 void WindowedStates::extend(const Row& row, std::string_view end) {
   added_bytes_ += end.size() - 1;
-  row.window->table.extend_state(row.id, end);
+  row.window->table.extend_value(row.id, end);
   set_flags(row.start, *row.window, row.id, row.flags | kPending);
 }
 
@@ -82,12 +82,12 @@ std::optional<std::int64_t> WindowedStates::first_pending_window() const {
 std::optional<WindowedStates::Row> WindowedStates::next_pending(std::int64_t start) {
   Window& window = windows_.at(start);
   if (window.pending.empty()) return std::nullopt;
-  const auto key_of = [&table = window.table](StateTable::Id id) {
+  const auto key_of = [&table = window.table](StringTable::Id id) {
     return TotalKey{table.key(id), (table.flags(id) & kKeyIsJson) != 0};
   };
   // Unlike sort(), this stays within bounds if rounded numbers make the order inconsistent.
   if (!std::exchange(window.is_sorted, true))
-    std::ranges::stable_sort(window.pending, [&](StateTable::Id a, StateTable::Id b) {
+    std::ranges::stable_sort(window.pending, [&](StringTable::Id a, StringTable::Id b) {
       return key_precedes(key_of(b), key_of(a));
     });
   return row_at(start, window, window.pending.back());
@@ -106,7 +106,7 @@ void WindowedStates::mark_given(const Row& row, bool is_in_target) {
 
 void WindowedStates::mark_all_pending() {
   for (auto& [start, window] : windows_)
-    for (const StateTable::Id id : window.table.ids())
+    for (const StringTable::Id id : window.table.ids())
       set_flags(start, window, id, window.table.flags(id) | kPending);
 }
 
@@ -114,8 +114,8 @@ std::vector<std::pair<std::int64_t, std::size_t>> WindowedStates::window_bytes()
   std::vector<std::pair<std::int64_t, std::size_t>> out;
   for (const auto& [start, window] : windows_) {
     const std::size_t listed = window.pending.capacity() + window.unsaved.capacity();
-    out.emplace_back(start,
-                     window.table.bytes() + listed * sizeof(StateTable::Id) + kWindowOverheadBytes);
+    out.emplace_back(
+        start, window.table.bytes() + listed * sizeof(StringTable::Id) + kWindowOverheadBytes);
   }
   return out;
 }
@@ -130,13 +130,13 @@ void WindowedStates::drop_before(std::int64_t start) {
 
 void WindowedStates::save(const Write& write) {
   for (auto& [start, window] : std::exchange(dropped_, {}))
-    for (const StateTable::Id id : window.table.ids())
+    for (const StringTable::Id id : window.table.ids())
       write(row_at(start, window, id), true);
   for (const std::int64_t start : std::exchange(with_unsaved_, {})) {
     const auto found = windows_.find(start);
     if (found == windows_.end()) continue;  // It was dropped.
     Window& window = found->second;
-    for (const StateTable::Id id : std::exchange(window.unsaved, {})) {
+    for (const StringTable::Id id : std::exchange(window.unsaved, {})) {
       window.table.set_flags(id, window.table.flags(id) & ~kUnsaved);
       const Row row = row_at(start, window, id);
       const bool is_deleted = !is_row_needed(row.state, row.flags);
@@ -147,17 +147,17 @@ void WindowedStates::save(const Write& write) {
 }
 
 void WindowedStates::restore(const Row& saved, bool is_deleted) {
-  StateTable& table = windows_[saved.start].table;
-  StateTable::Id id = table.find(saved.key);
+  StringTable& table = windows_[saved.start].table;
+  StringTable::Id id = table.find(saved.key);
   if (is_deleted) {
-    if (id != StateTable::kNone) table.erase(id);
+    if (id != StringTable::kNone) table.erase(id);
     if (table.empty()) windows_.erase(saved.start);
     return;
   }
-  if (id == StateTable::kNone) {
+  if (id == StringTable::kNone) {
     id = table.add(saved.key, saved.state);
   } else {
-    table.set_state(id, saved.state);
+    table.set_value(id, saved.state);
   }
   table.set_flags(id, saved.flags);
 }
@@ -165,7 +165,7 @@ void WindowedStates::restore(const Row& saved, bool is_deleted) {
 /// Lists the pending rows only now, because a later update may have stored their totals.
 void WindowedStates::finish_restore() {
   for (auto& [start, window] : windows_) {
-    for (const StateTable::Id id : window.table.ids())
+    for (const StringTable::Id id : window.table.ids())
       if ((window.table.flags(id) & kPending) != 0) window.pending.push_back(id);
     window.is_sorted = window.pending.empty();
     if (!window.pending.empty()) with_pending_.insert(start);

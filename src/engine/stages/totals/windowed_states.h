@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "engine/stages/totals/state_table.h"
+#include "format/string_table.h"
 
 namespace spool {
 
@@ -31,20 +31,20 @@ class WindowedStates {
     std::string_view state = {};
     unsigned flags = 0;
     Window* window = nullptr;
-    StateTable::Id id = StateTable::kNone;
+    StringTable::Id id = StringTable::kNone;
 
-    [[nodiscard]] bool exists() const { return id != StateTable::kNone; }
+    [[nodiscard]] bool exists() const { return id != StringTable::kNone; }
   };
 
   /// With `is_saved`, it remembers what save() must write.
   explicit WindowedStates(bool is_saved) : is_saved_(is_saved) {}
 
   [[nodiscard]] Row find(std::int64_t start, std::string_view key,
-                         StateTable::Id guess = StateTable::kNone);
+                         StringTable::Id guess = StringTable::kNone);
   /// Marks a row that exists as pending, and returns its state for a change in place.
   [[nodiscard]] char* edit(const Row& row);
   /// Returns null if the window has no rows.
-  [[nodiscard]] const StateTable* table_of(std::int64_t start) const {
+  [[nodiscard]] const StringTable* table_of(std::int64_t start) const {
     const auto found = windows_.find(start);
     return found != windows_.end() ? &found->second.table : nullptr;
   }
@@ -80,14 +80,14 @@ class WindowedStates {
  private:
   static constexpr unsigned kUnsaved = kAllFlags + 1;
   struct Window {
-    StateTable table;
-    std::vector<StateTable::Id> pending;
+    StringTable table;
+    std::vector<StringTable::Id> pending;
     bool is_sorted = true;  ///< `pending` has the lowest key last.
-    std::vector<StateTable::Id> unsaved;
+    std::vector<StringTable::Id> unsaved;
   };
 
-  [[nodiscard]] static Row row_at(std::int64_t start, Window& window, StateTable::Id id);
-  void set_flags(std::int64_t start, Window& window, StateTable::Id id, unsigned flags);
+  [[nodiscard]] static Row row_at(std::int64_t start, Window& window, StringTable::Id id);
+  void set_flags(std::int64_t start, Window& window, StringTable::Id id, unsigned flags);
 
   const bool is_saved_;
   std::map<std::int64_t, Window> windows_;
