@@ -1,12 +1,14 @@
 #include "backend/partition_reader.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/clock.h"
 #include "client/open_transaction.h"
+#include "record/record_checksum.h"
 
 namespace spool {
 namespace {
@@ -54,6 +56,21 @@ void PartitionReader::close() {
   detached_.reset();
   open_ = false;
   fetcher->close();
+}
+
+Result<std::optional<std::uint64_t>> PartitionReader::checksum_at(Offset offset) {
+  const auto range = std::tuple(end, until, until_time);
+  std::tie(end, until, until_time) = std::tuple(offset + 1, kNoLimit, std::nullopt);
+  auto checksum = [&]() -> Result<std::optional<std::uint64_t>> {
+    TRY(open(offset, Access::kScan, 1));
+    TRY_ASSIGN(const bool found, next());
+    if (!found || record().offset != offset) return std::nullopt;
+    return source_checksum(record());
+  }();
+  close();
+  std::tie(end, until, until_time) = range;
+  rewind(start);
+  return checksum;
 }
 
 void PartitionReader::park() {

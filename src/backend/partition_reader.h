@@ -39,6 +39,10 @@ class PartitionReader {
     position_ = offset;
     finished = caught_up = false;
   }
+  /// For a closed reader: returns the source_checksum() of the record at `offset`, if there is one,
+  /// even beyond the limit. It reads with its own fetcher, which then notices a truncation before
+  /// its next read. Afterwards it is rewound to `start`.
+  [[nodiscard]] Result<std::optional<std::uint64_t>> checksum_at(Offset offset);
   [[nodiscard]] bool is_open() const { return open_; }
   void park();
   /// For Access::kMerged, at a record: keeps a copy of about `bytes` of the batch from there on,

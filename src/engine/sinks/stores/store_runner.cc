@@ -217,21 +217,19 @@ class StoreRunner final : public Runner {
   Batch completable_entries() const {
     std::size_t index = 0;
     std::size_t before_failures = 0;
-    std::int64_t failures = 0;
+    using enum FailureStreak::Verdict;
+    FailureStreak streak(options_.max_failures);
     for (const Entry& entry : entries_) {
-      if (!entry.is_bad()) {
-        failures = 0;
-      } else if (stops(entry.item.error())) {
-        return {index, Batch::End::kStop};
-      } else if (entry.counts && options_.max_failures && ++failures == *options_.max_failures) {
-        return {before_failures, Batch::End::kMaxFailures};
-      }
+      if (entry.is_bad() && stops(entry.item.error())) return {index, Batch::End::kStop};
+      const auto verdict = entry.is_bad() ? streak.add(entry.counts) : kRelease;
+      if (verdict == kStop) return {before_failures, Batch::End::kMaxFailures};
+      if (verdict == kRelease) streak.end();
       ++index;
-      if (failures == 0) before_failures = index;
+      if (!streak.holds()) before_failures = index;
     }
     // A full queue can still make room for a record that ends the failures.
     const bool may_end = is_full() && before_failures > 0;
-    if (failures == 0 || (no_record_follows() && !may_end)) return {index};
+    if (!streak.holds() || (no_record_follows() && !may_end)) return {index};
     return {before_failures, Batch::End::kSomeFailures};
   }
 

@@ -28,19 +28,9 @@ Offset witnessed_offset(const StorePosition& position) {
 Result<std::string> read_witness(ConsumedPartition& p, Offset offset) {
   const std::string none = fmt::format("{}:-", offset.value());
   if (offset < p.fetcher->log_start || offset >= p.fetcher->high_watermark) return none;
-  const auto range = std::tuple(p.end, p.until, p.until_time);
-  std::tie(p.end, p.until, p.until_time) = std::tuple(offset + 1, kNoLimit, std::nullopt);
-  auto witness = [&]() -> Result<std::string> {
-    TRY(p.open(offset, Access::kScan, 1));
-    TRY_ASSIGN(const bool found, p.next());
-    if (!found || p.record().offset != offset) return none;
-    return witness_text(offset, source_checksum(p.record()));
-  }();
-  p.close();
-  std::tie(p.end, p.until, p.until_time) = range;
-  p.rewind(p.start);
+  TRY_ASSIGN(const auto checksum, p.checksum_at(offset));
   p.fetcher->ready = true;
-  return witness;
+  return checksum ? witness_text(offset, *checksum) : none;
 }
 
 bool are_other_topics(const std::string& id, const std::string& other) {

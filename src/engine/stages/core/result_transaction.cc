@@ -17,8 +17,6 @@ namespace {
 constexpr std::int64_t kFailuresWarned = 10;
 /// So many records without a result are worth a warning before the input pauses.
 constexpr std::int64_t kNoResultsWarned = 10'000;
-/// A streak of failures ends once so many uncounted dead letters are held. That bounds the memory.
-constexpr std::int64_t kUncountedHeldMax = 1000;
 
 }  // namespace
 
@@ -33,27 +31,13 @@ Result<void> ResultTransaction::resolve_commit() {
 }
 
 Result<void> ResultTransaction::dead_letter(Failed failed) {
-  const auto& limit = options_.max_failures;
-  if (!failed.failure.counts) return dead_letter_uncounted(std::move(failed));
-  if (++failures_ == kFailuresWarned && !limit)
-    context_.reporter().warning(
-        fmt::format("{} records in a row have failed, and the rest may follow them into '{}'",
-                    failures_, *options_.dead_letter),
-        {"--max-failures N stops instead, and --retry-on waits for an outage"});
-  if (!limit) return add_dead_letter(failed);
+  using enum FailureStreak::Verdict;
+  const auto verdict = streak_.add(failed.failure.counts);
+  if (failed.failure.counts && verdict != kStop) report_streak(failed);
+  if (verdict == kSetAside) return add_dead_letter(failed);
   held_.push_back(std::move(failed));
-  if (failures_ < *limit) {
-    const Failed& last = held_.back();
-    if (failures_ == kFailuresWarned)
-      context_.reporter().warning(fmt::format(
-          "{} records in a row have failed, and --max-failures stops at {}; the last is {}: {}",
-          failures_, *limit, context_.place(last.at, last.record.offset), last.failure.text));
-    if (failures_ == 1 && context_.rules.is_live)
-      context_.reporter().event(
-          fmt::format("{}: {}; it is dead-lettered once another record succeeds",
-                      context_.place(last.at, last.record.offset), last.failure.text));
-    return {};
-  }
+  if (verdict == kHold) return {};
+  if (verdict == kRelease) return end_failure_streak();
   const auto held = std::exchange(held_, {});
   Hints hints{"fix the command or what made it fail, and run again",
               "if those records are bad, run once without --max-failures"};
@@ -62,25 +46,33 @@ Result<void> ResultTransaction::dead_letter(Failed failed) {
   return fail(program_failure(
       fmt::format("--max-failures: {} record{} in a row failed, and none of them is committed "
                   "or dead-lettered; the first is {}: {}",
-                  failures_, failures_ == 1 ? "" : "s",
+                  streak_.length(), streak_.length() == 1 ? "" : "s",
                   context_.place(held.front().at, held.front().record.offset),
                   held.front().failure.text),
       std::move(hints)));
 }
 
-/// Handles a failure that --max-failures does not count, such as a record that --where cannot test.
-/// It neither ends nor extends a streak of failures, but must not be committed before them.
-Result<void> ResultTransaction::dead_letter_uncounted(Failed failed) {
-  if (failures_ == 0 || !options_.max_failures) return add_dead_letter(failed);
-  held_.push_back(std::move(failed));
-  return std::ssize(held_) - failures_ < kUncountedHeldMax ? Result<void>() : end_failure_streak();
+void ResultTransaction::report_streak(const Failed& last) {
+  const auto& limit = options_.max_failures;
+  if (streak_.length() == kFailuresWarned && !limit)
+    context_.reporter().warning(
+        fmt::format("{} records in a row have failed, and the rest may follow them into '{}'",
+                    kFailuresWarned, *options_.dead_letter),
+        {"--max-failures N stops instead, and --retry-on waits for an outage"});
+  if (streak_.length() == kFailuresWarned && limit)
+    context_.reporter().warning(fmt::format(
+        "{} records in a row have failed, and --max-failures stops at {}; the last is {}: {}",
+        kFailuresWarned, *limit, context_.place(last.at, last.record.offset), last.failure.text));
+  if (streak_.length() == 1 && limit && context_.rules.is_live)
+    context_.reporter().event(
+        fmt::format("{}: {}; it is dead-lettered once another record succeeds",
+                    context_.place(last.at, last.record.offset), last.failure.text));
 }
 
 Result<void> ResultTransaction::end_failure_streak() {
   // Nothing may be committed past the records that have stopped the command.
-  if (failures_ >= options_.max_failures.value_or(INT64_MAX))
-    return fail(Errc::kCancelled, "stopped by --max-failures");
-  failures_ = 0;
+  if (streak_.is_at_limit()) return fail(Errc::kCancelled, "stopped by --max-failures");
+  streak_.end();
   if (held_.empty()) return {};
   for (const Failed& failed : std::exchange(held_, {})) {
     if (!context_.input.find(failed.id)) {

@@ -12,6 +12,7 @@
 #include "base/long_wait.h"
 #include "engine/process/outcome.h"
 #include "engine/stages/core/dead_letter.h"
+#include "engine/stages/core/failure_streak.h"
 #include "engine/stages/core/record_copy.h"
 #include "engine/stages/core/result_builder.h"
 #include "engine/stages/core/runner.h"
@@ -157,7 +158,7 @@ class ResultTransaction {
     const auto& ms = options.commit_linger_ms;
     return options.to || ms < CommitPolicy::kIntervalMs ? ms : std::nullopt;
   }
-  [[nodiscard]] Result<void> dead_letter_uncounted(Failed failed);
+  void report_streak(const Failed& last);
   [[nodiscard]] Result<void> add_dead_letter(const Failed& failed);
   [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();
@@ -173,8 +174,8 @@ class ResultTransaction {
   ProgramOutput& output_;
   CommitPolicy policy_;
   State state_ = State::kOpen;
-  std::vector<Failed> held_;   ///< These dead letters wait for end_failure_streak().
-  std::int64_t failures_ = 0;  ///< So many records in a row have failed.
+  std::vector<Failed> held_;  ///< These dead letters wait for end_failure_streak().
+  FailureStreak streak_{options_.max_failures};
   std::map<std::pair<TopicPartition, Offset>, std::string> refusals_;
   std::optional<std::int64_t> bisect_limit_;
   /// The number of upcoming records among which the refused result is searched for.

@@ -14,12 +14,12 @@
 #include "engine/sources/topics/record_filter.h"
 #include "engine/stages/core/failure_hints.h"
 #include "engine/stages/core/jq_pool.h"
+#include "engine/stages/core/result_fields.h"
 #include "engine/stages/core/result_transaction.h"
 #include "engine/stages/core/runner.h"
 #include "engine/stages/totals/aggregate_stage.h"
 #include "format/jq/program_facts.h"
 #include "format/jq/tombstone_query.h"
-#include "format/json_record.h"
 
 namespace spool {
 namespace {
@@ -244,27 +244,14 @@ class JqRunner final : public Runner {
     const JsonResults::Entry& entry = evaluated_.entries[result];
     decoded_.value = input_.json = evaluated_.results->text_of(entry);
     input_.type = entry.type;
-    if (makes_records_) TRY(read_changes(record, entry));
-    return results_.records.prepare(record, decoded_.value, input_,
-                                    makes_records_ ? &changes_ : nullptr);
-  }
-
-  /// Reads the other fields of a result of -J, which --key-from and --timestamp-from see too.
-  Result<void> read_changes(const InputRecord& record, const JsonResults::Entry& entry) {
-    if (const auto read = parser_.parse(evaluated_.results->fields_of(entry), changes_); !read)
-      return fail(read.error().at("--jq"));
-    if (changes_.value_given) {
-      decoded_.value = changes_.value;
-    } else if (!entry.is_json && rules_.encoder) {
-      quoted_.clear();
-      append_json_bytes(*decoded_.value, quoted_);
-      decoded_.value = quoted_;
-    }
+    if (!makes_records_) return results_.records.prepare(record, decoded_.value, input_);
+    // The record's last result may have changed these.
+    decoded_.key = record.decoded_key;
+    decoded_.headers = record.stored.headers;
+    decoded_.timestamp = record.stored.timestamp;
+    TRY(fields_.read(*evaluated_.results, entry, rules_.encoder != nullptr, decoded_));
     input_.json = decoded_.value.value_or("");
-    decoded_.key = changes_.key_given ? changes_.key : record.decoded_key;
-    decoded_.headers = changes_.headers_given ? &changes_.headers : record.stored.headers;
-    decoded_.timestamp = changes_.timestamp.value_or(record.stored.timestamp);
-    return {};
+    return results_.records.prepare(record, decoded_.value, input_, &fields_.changes());
   }
 
   Result<Prepared> validate(const InputRecord& record, std::size_t result) {
@@ -397,9 +384,7 @@ class JqRunner final : public Runner {
   Evaluated evaluated_;
   std::vector<std::size_t> chosen_;    ///< The indexes of the results that are to be stored.
   std::vector<std::uint64_t> hashes_;  ///< Those of all results, if the record may be refetched.
-  JsonRecordParser parser_;
-  ParsedRecord changes_;
-  std::string quoted_;
+  ResultFields fields_;
 };
 
 }  // namespace

@@ -5,25 +5,6 @@
 
 namespace spool {
 
-/// Reads the fields of a result of -J, and gives `record` those that --key-from may see.
-Result<void> TotalWriter::read_changes(const JsonResults& results, RecordView& record) {
-  const JsonResults::Entry& entry = results.entries.front();
-  if (const auto read = parser_.parse(results.fields_of(entry), changes_); !read)
-    return fail(read.error().at("--jq"));
-  if (changes_.topic || changes_.partition)
-    return fail(Errc::kInvalid, "--jq: totals are one table, so they name no topic or partition");
-  if (changes_.value_given) {
-    record.value = changes_.value;
-  } else if (!entry.is_json && context_.rules.encoder) {
-    quoted_.clear();
-    append_json_bytes(*record.value, quoted_);
-    record.value = quoted_;
-  }
-  if (changes_.key_given) record.key = changes_.key;
-  if (changes_.headers_given) record.headers = &changes_.headers;
-  return {};
-}
-
 Result<TotalWriter::Prepared> TotalWriter::prepare(const Aggregator::Total& total, int id,
                                                    const TopicPartition& at) {
   RecordView record = total.record;
@@ -34,12 +15,16 @@ Result<TotalWriter::Prepared> TotalWriter::prepare(const Aggregator::Total& tota
     if (results->entries.size() > 1)
       return fail(Errc::kInvalid, "--jq has several results, but a key stores only one");
     record.value = results->text_of(results->entries.front());
-    if (makes_records_) TRY(read_changes(*results, record));
+    if (makes_records_)
+      TRY(fields_.read(*results, results->entries.front(), context_.rules.encoder != nullptr,
+                       record));
+    if (fields_.changes().topic || fields_.changes().partition)
+      return fail(Errc::kInvalid, "--jq: totals are one table, so they name no topic or partition");
   }
   const InputRecord input{.id = id, .at = at, .stored = original, .partition = {}};
   const JsonInput fields{record.value.value_or(""), &record, at.topic};
   return results_.records.prepare(input, record.value, fields,
-                                  makes_records_ ? &changes_ : nullptr);
+                                  makes_records_ ? &fields_.changes() : nullptr);
 }
 
 Result<void> TotalWriter::send(const Prepared& result) {

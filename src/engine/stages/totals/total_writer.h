@@ -1,9 +1,9 @@
 #pragma once
 /// Adds the totals of a stage to its transaction, as records of the target.
 
+#include "engine/stages/core/result_fields.h"
 #include "engine/stages/core/result_transaction.h"
 #include "engine/stages/totals/aggregator.h"
-#include "format/json_record.h"
 
 namespace spool {
 
@@ -21,7 +21,6 @@ class TotalWriter {
 
   [[nodiscard]] Result<Prepared> prepare(const Aggregator::Total& total, int id,
                                          const TopicPartition& at);
-  [[nodiscard]] Result<void> read_changes(const JsonResults& results, RecordView& record);
   [[nodiscard]] Result<void> add_tombstone(std::string_view key, int id);
   [[nodiscard]] Result<void> send(const Prepared& result);
 
@@ -32,9 +31,7 @@ class TotalWriter {
   const bool makes_records_ = jq_ && jq_->makes_records();
   /// A total may be stored under another key than its own, and have to be deleted there.
   const bool remembers_keys_ = makes_records_ || (jq_ && group_.shape.key_from);
-  JsonRecordParser parser_;
-  ParsedRecord changes_;  ///< With -J, these are the fields of the current total's record.
-  std::string quoted_;
+  ResultFields fields_;  ///< With -J, these are the fields of the current total's record.
 };
 
 }  // namespace spool
