@@ -213,7 +213,7 @@ for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libexpat.so.1 libpcre2-8
 done
 bundle sasl2/libgssapiv2.so
 # What is compiled in or linked statically.
-for header in CLI/CLI.hpp date/date.h fmt/format.h xxhash.h zlib.h zstd.h; do
+for header in CLI/CLI.hpp fmt/format.h xxhash.h zlib.h zstd.h; do
 	package_notices "include/$header"
 done
 notices raft "$work/debian/raft/LICENSE"

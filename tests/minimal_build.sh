@@ -28,9 +28,9 @@ expect_status 1
 for part in 'Protobuf schemas' clusters 'man pages' 'its tests'; do
 	said "SPOOL_REQUIRE_ALL asks for $part"
 done
-configure -DCMAKE_DISABLE_FIND_PACKAGE_fmt=ON -DCMAKE_DISABLE_FIND_PACKAGE_date=ON
+configure -DCMAKE_DISABLE_FIND_PACKAGE_fmt=ON -DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON
 expect_status 1
-said 'fmt>=9 (libfmt-dev) date (libhowardhinnant-date-dev)'
+said 'fmt>=9 (libfmt-dev) CLI11>=2 (libcli11-dev)'
 
 echo 'syntax = "proto3"; message U { int32 id = 1; }' >u.proto
 run spool produce users --value '{"id":7}' --value-schema u.proto:U

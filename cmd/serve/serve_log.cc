@@ -1,7 +1,6 @@
 #include "serve/serve_log.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstring>
@@ -17,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.h"
+#include "base/time_text.h"
 #include "cli/context.h"
 
 namespace spool {
@@ -44,12 +44,7 @@ std::string_view level_name(broker::LogLevel level) {
 std::string now() {
   using namespace std::chrono;
   const auto ms = duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
-  const std::time_t seconds = ms / 1000;
-  std::tm utc{};
-  ::gmtime_r(&seconds, &utc);
-  std::array<char, 32> text{};
-  const std::size_t n = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &utc);
-  return fmt::format("{}.{:03}Z", std::string_view(text.data(), n), ms % 1000);
+  return fmt::format("{}.{:03}Z", utc_time_text("{:%FT%T}", TimestampMs(ms)), ms % 1000);
 }
 
 /// In double quotes, with what would end them or the line, and what is not UTF-8, escaped.

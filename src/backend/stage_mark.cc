@@ -1,9 +1,7 @@
 #include "backend/stage_mark.h"
 
-#include <chrono>
 #include <ranges>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "base/bytes.h"
@@ -11,6 +9,7 @@
 #include "base/percent_encoding.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
+#include "base/time_text.h"
 
 namespace spool {
 namespace {
@@ -109,9 +108,9 @@ Result<void> check_not_held(std::string_view group, std::string_view topic,
   };
   Hints hints;
   if (std::int64_t ms = 0; number(metadata_value(metadata, kHeldWord), ms) && ms > 0) {
-    const std::chrono::sys_seconds time{std::chrono::seconds(ms / 1000)};
+    const std::string time = utc_time_text("{:%FT%T}", TimestampMs(ms));
     hints.push_back("to go on after the time that it had reached, refill the topic, and run: " +
-                    reset(fmt::format("{:%FT%T}.{:03}Z", time, ms % 1000)));
+                    reset(fmt::format("{}.{:03}Z", time, ms % 1000)));
   }
   hints.push_back("to process all records, refill the topic, and run: " + reset("start"));
   return fail(Errc::kConflict,

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "base/time_text.h"
 #include "base/units.h"
 #include "format/escapes.h"
 #include "format/values.h"
@@ -157,12 +158,8 @@ std::int64_t local_offset_ms(TimestampMs at) {
 }
 
 std::string iso_text(TimestampMs time) {
-  const std::time_t seconds = time.value() / 1000;
   const std::int64_t ms = time.value() % 1000;
-  std::tm tm{};
-  if (::localtime_r(&seconds, &tm) == nullptr) return fmt::format("@{}", time.value());
-  std::array<char, 64> text{};
-  std::string out(text.data(), std::strftime(text.data(), text.size(), "%FT%T%z", &tm));
+  std::string out = local_time_text("{:%FT%T%z}", time);
   return ms == 0 ? out : out.insert(out.find_last_of("+-"), fmt::format(".{:03}", ms));
 }
 

@@ -8,7 +8,6 @@
 #include <ctime>
 #include <limits>
 
-#include <date/date.h>
 #include <fmt/format.h>
 
 #include "base/units.h"
@@ -31,7 +30,7 @@ constexpr std::size_t kSecondsDigitsMax = 10;
 constexpr std::size_t kMillisDigits = 13;
 
 struct CivilTime {
-  date::year_month_day day;
+  std::chrono::year_month_day day;
   std::chrono::milliseconds of_day{0};
   std::optional<std::chrono::minutes> zone;  ///< east of UTC; nullopt = local
 };
@@ -43,8 +42,8 @@ bool take_day(TextScanner& in, CivilTime& out) {
   if (month < 0 || !in.take('-')) return false;
   const int day = in.take_number(2);
   if (day < 0) return false;
-  out.day = date::year{year} / date::month{static_cast<unsigned>(month)} /
-            date::day{static_cast<unsigned>(day)};
+  out.day = std::chrono::year{year} / std::chrono::month{static_cast<unsigned>(month)} /
+            std::chrono::day{static_cast<unsigned>(day)};
   return out.day.ok();
 }
 
@@ -129,7 +128,7 @@ std::optional<std::int64_t> local_ms(const CivilTime& t) {
     std::tm local{};
     return localtime_r(&when, &local) != nullptr ? local.tm_gmtoff : 0;
   };
-  const std::time_t as_utc = (date::sys_days{t.day} + seconds).time_since_epoch().count();
+  const std::time_t as_utc = (std::chrono::sys_days{t.day} + seconds).time_since_epoch().count();
   const std::int64_t before = offset_at(at - kDayMs / kSecondMs);
   const bool only_after = offset_at(as_utc - before) != before && at + offset_at(at) == as_utc;
   return (only_after ? at : as_utc - before) * kSecondMs + (t.of_day - seconds).count();
@@ -137,7 +136,7 @@ std::optional<std::int64_t> local_ms(const CivilTime& t) {
 
 std::optional<std::int64_t> epoch_ms(const CivilTime& t) {
   if (!t.zone) return local_ms(t);
-  const auto at = date::sys_days{t.day} + t.of_day - *t.zone;
+  const auto at = std::chrono::sys_days{t.day} + t.of_day - *t.zone;
   return std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
 }
 
@@ -149,25 +148,26 @@ std::int64_t repeat_after_ms(std::int64_t ms) {
 }
 
 /// The local zone's offset, if it is the same at noon of the day before and of the day after.
-std::optional<std::int64_t> steady_offset_ms(date::sys_days day) {
-  const auto at_noon = [](date::sys_days of) -> std::optional<std::int64_t> {
+std::optional<std::int64_t> steady_offset_ms(std::chrono::sys_days day) {
+  const auto at_noon = [](std::chrono::sys_days of) -> std::optional<std::int64_t> {
     const auto ms = local_ms({of, std::chrono::hours{12}, std::nullopt});
     if (!ms) return std::nullopt;
     return of.time_since_epoch().count() * kDayMs + 12 * kHourMs - *ms;
   };
-  const auto before = at_noon(day - date::days{1});
-  return before == at_noon(day + date::days{1}) ? before : std::nullopt;
+  const auto before = at_noon(day - std::chrono::days{1});
+  return before == at_noon(day + std::chrono::days{1}) ? before : std::nullopt;
 }
 
 /// The local day that is `days_back` before that of `now`.
-std::optional<date::sys_days> local_day(TimestampMs now, int days_back) {
+std::optional<std::chrono::sys_days> local_day(TimestampMs now, int days_back) {
   const std::time_t seconds = static_cast<std::time_t>(now.value() / kSecondMs);
   std::tm tm{};
   if (localtime_r(&seconds, &tm) == nullptr) return std::nullopt;
-  const date::year_month_day today = date::year{tm.tm_year + 1900} /
-                                     date::month{static_cast<unsigned>(tm.tm_mon + 1)} /
-                                     date::day{static_cast<unsigned>(tm.tm_mday)};
-  return date::sys_days{today} - date::days{days_back};
+  const std::chrono::year_month_day today =
+      std::chrono::year{tm.tm_year + 1900} /
+      std::chrono::month{static_cast<unsigned>(tm.tm_mon + 1)} /
+      std::chrono::day{static_cast<unsigned>(tm.tm_mday)};
+  return std::chrono::sys_days{today} - std::chrono::days{days_back};
 }
 
 /// `WORD`, which is midnight, or `WORD 14:00` for a time of that local day.
@@ -277,7 +277,8 @@ std::optional<TimestampMs> CivilTimeParser::parse(std::string_view text) {
   const std::optional<CivilTime> civil = civil_time(text);
   if (!civil) return std::nullopt;
   if (!civil->zone)
-    return local(date::sys_days{civil->day}.time_since_epoch().count(), civil->of_day.count());
+    return local(std::chrono::sys_days{civil->day}.time_since_epoch().count(),
+                 civil->of_day.count());
   const auto ms = epoch_ms(*civil);
   return ms && *ms >= 0 ? std::optional(TimestampMs(*ms)) : std::nullopt;
 }
@@ -285,7 +286,7 @@ std::optional<TimestampMs> CivilTimeParser::parse(std::string_view text) {
 std::optional<TimestampMs> CivilTimeParser::local(std::int64_t day, std::int64_t ms_of_day) {
   constexpr std::size_t kDaysMax = 50'000;
   if (offsets_.size() >= kDaysMax) offsets_.clear();
-  const date::sys_days midnight{date::days{day}};
+  const std::chrono::sys_days midnight{std::chrono::days{day}};
   const auto [known, is_new] = offsets_.try_emplace(day);
   if (is_new) known->second = steady_offset_ms(midnight);
   const auto ms = known->second ? day * kDayMs + ms_of_day - *known->second

@@ -1,7 +1,6 @@
 #include "backend/directory/job_offer.h"
 
 #include <algorithm>
-#include <array>
 #include <ctime>
 #include <filesystem>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include "backend/resume/job_mirror.h"
 #include "backend/transactional_id.h"
 #include "base/shell_words.h"
+#include "base/time_text.h"
 #include "log/cluster_member.h"
 #include "log/deletion/remove_segments.h"
 #include "store/commit_count.h"
@@ -28,14 +28,6 @@ struct JobOffer {
   JobFile file;
   ResumeState state;
 };
-
-std::string backup_time_text(TimestampMs time) {
-  const std::time_t seconds = time.value() / 1000;
-  std::tm utc{};
-  ::gmtime_r(&seconds, &utc);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &utc)};
-}
 
 bool is_namesake(const JobFile& saved, const ResumeFile& file, const std::string& target) {
   return saved.resume_path == absolute_resume_path(file.options) &&
@@ -232,7 +224,7 @@ Result<void> adopt_results(const LogEnv& env, const ResumeFile& file, const JobF
 }
 
 Result<void> adopt_offer(const LogEnv& env, ResumeFile& file, JobOffer offer) {
-  const std::string time = backup_time_text(*offer.file.taken);
+  const std::string time = utc_time_text("{:%FT%TZ}", *offer.file.taken);
   file.reporter().event(
       fmt::format("'{}' went back to the checkpoint in the backup of {}", file.options.path, time));
   if (const auto& tell = file.options.before_going_back)

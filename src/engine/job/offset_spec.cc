@@ -1,12 +1,12 @@
 #include "engine/job/offset_spec.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <ctime>
 
 #include <fmt/format.h>
 
+#include "base/time_text.h"
 #include "base/units.h"
 #include "format/escapes.h"
 #include "format/local_zone.h"
@@ -307,15 +307,9 @@ Result<Bound> parse_time_bound(std::string_view text, TimestampMs now) {
 }
 
 std::string instant_text(std::int64_t ms, bool local) {
-  const std::time_t seconds = ms / 1000;
-  std::tm tm{};
-  if ((local ? ::localtime_r(&seconds, &tm) : ::gmtime_r(&seconds, &tm)) == nullptr)
-    return fmt::format("{} ms", ms);
-  std::array<char, 64> clock{};
-  std::array<char, 64> zone{};
-  (void)std::strftime(clock.data(), clock.size(), "%Y-%m-%d %H:%M:%S", &tm);
-  (void)std::strftime(zone.data(), zone.size(), "%z %Z", &tm);
-  return fmt::format("{}.{:03} {}", clock.data(), ms % 1000, local ? zone.data() : "UTC");
+  const TimestampMs time(ms);
+  return fmt::format("{}.{:03} {}", (local ? local_time_text : utc_time_text)("{:%F %T}", time),
+                     ms % 1000, local ? local_time_text("{:%z %Z}", time) : "UTC");
 }
 
 void report_time(const Reporter& reporter, const std::optional<Bound>& bound,

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <ctime>
 #include <utility>
 
-#include <date/date.h>
 #include <fmt/format.h>
 
 #include "base/encoding.h"
@@ -43,9 +43,9 @@ void append_iso(std::int64_t ms, std::string& out) {
   constexpr std::int64_t kYear0Ms = -62'167'219'200'000;
   if (ms == kNoTimestamp.value() || ms >= kYear10000Ms || ms < kYear0Ms)
     return append_number(ms, NumberFormat::kAscii, out);
-  const date::sys_time<milliseconds> at{milliseconds{ms}};
-  const date::sys_days day = date::floor<date::days>(at);
-  const date::year_month_day ymd{day};
+  const std::chrono::sys_time<milliseconds> at{milliseconds{ms}};
+  const std::chrono::sys_days day = std::chrono::floor<std::chrono::days>(at);
+  const std::chrono::year_month_day ymd{day};
   const auto of_day = static_cast<unsigned>((at - day).count());
   std::array<char, 24> text{'0', '0', '0', '0', '-', '0', '0', '-', '0', '0', 'T', '0',
                             '0', ':', '0', '0', ':', '0', '0', '.', '0', '0', '0', 'Z'};

@@ -10,6 +10,7 @@
 #include "base/csv.h"
 #include "base/printable.h"
 #include "base/shell_words.h"
+#include "base/time_text.h"
 #include "format/escapes.h"
 #include "format/jq/json_fields.h"
 #include "format/jq/json_text.h"
@@ -112,14 +113,9 @@ Result<JsonQuery> column_query(std::string_view text) {
 /// Replaces the RFC 3339 time that starts `line`, which is `time` in UTC, by the local time.
 void localize_leading_time(TimestampMs time, std::string& line) {
   const std::size_t zone = line.find(' ') - 1;
-  const std::time_t seconds = time.value() / 1000 - (time.value() % 1000 < 0 ? 1 : 0);
-  std::tm local{};
-  if (line[zone] != 'Z' || ::localtime_r(&seconds, &local) == nullptr) return;
-  std::array<char, 32> text{};
-  line.replace(zone, 1, text.data(), std::strftime(text.data(), text.size(), "%z", &local));
-  line.insert(zone + 3, 1, ':');
-  line.replace(0, line.find('.'), text.data(),
-               std::strftime(text.data(), text.size(), "%FT%T", &local));
+  if (line[zone] != 'Z') return;
+  line.replace(zone, 1, local_time_text("{:%z}", time).insert(3, 1, ':'));
+  line.replace(0, line.find('.'), local_time_text("{:%FT%T}", time));
 }
 
 }  // namespace

@@ -1,6 +1,5 @@
 #include "engine/sinks/stores/path_pattern.h"
 
-#include <array>
 #include <cstring>
 #include <ctime>
 #include <filesystem>
@@ -12,6 +11,7 @@
 
 #include "base/percent_encoding.h"
 #include "base/text_file.h"
+#include "base/time_text.h"
 #include "format/format_tokens.h"
 
 namespace spool {
@@ -155,13 +155,8 @@ Result<void> PathPattern::append_field(const JsonQuery& field, const JsonInput& 
 }
 
 std::string PathPattern::file_of(std::string_view stem, std::int64_t commit_ms) const {
-  const std::time_t seconds = commit_ms / 1000;
-  std::tm utc{};
-  ::gmtime_r(&seconds, &utc);
-  std::array<char, 32> time{};
-  const std::size_t size = std::strftime(time.data(), time.size(), "%Y%m%dT%H%M%S", &utc);
-  return fmt::format("{}.{}.{:03}Z{}", stem, std::string_view(time.data(), size), commit_ms % 1000,
-                     suffix_);
+  const std::string time = utc_time_text("{:%Y%m%dT%H%M%S}", TimestampMs(commit_ms));
+  return fmt::format("{}.{}.{:03}Z{}", stem, time, commit_ms % 1000, suffix_);
 }
 
 bool PathPattern::has_files() const {

@@ -2,7 +2,6 @@
 
 #include <ctime>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -10,8 +9,10 @@
 #include "backend/source_restores.h"
 #include "backend/stage_mark.h"
 #include "backend/store_mark.h"
+#include "base/clock.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
+#include "base/time_text.h"
 #include "engine/sources/topics/start_rules.h"
 #include "record/record_checksum.h"
 
@@ -175,9 +176,7 @@ Result<void> StoreStarts::assigned(const std::vector<ConsumedPartition*>& partit
 /// Says how to make room for new results without deleting the old ones.
 std::string StoreStarts::set_aside_hint() const {
   const std::string& name = store_.name;
-  const std::time_t now = std::time(nullptr);
-  std::tm local{};
-  const std::string date = fmt::format("{:%Y%m%d_%H%M%S}", *::localtime_r(&now, &local));
+  const std::string date = local_time_text("{:%Y%m%d_%H%M%S}", SystemClock().now());
   if (sink_.options.group.to_file) {
     const auto root = name.substr(0, name.rfind('/', std::min(name.find('%'), name.find("\\("))));
     return fmt::format("move the files away; if their folder has nothing else, run: mv {} {}",
