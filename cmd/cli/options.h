@@ -147,7 +147,7 @@ struct OptionWord {
 /// The options with that role. Resume files have checksums of their texts, so those that released
 /// versions knew come in the `saved_order`, and all others after them by name.
 [[nodiscard]] std::vector<const OptionDef*> options_with_role(std::string_view command,
-                                                              ResumeRole role,
+                                                              JobRole role,
                                                               OptionNames saved_order);
 
 }  // namespace spool

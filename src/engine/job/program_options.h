@@ -2,6 +2,7 @@
 /// Says what makes results of the records: a command, --jq, totals, or options such as --key-from.
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -61,6 +62,8 @@ struct AggregateOptions {
   std::int64_t within_ms = 0;
   std::optional<std::int64_t> printed_max;  ///< -c, if totals are printed
   ShapeOptions times;  ///< With --window or --within, --timestamp-from reads the input.
+  /// These are all options that shape the state, by name, with their values as typed.
+  std::map<std::string_view, std::vector<std::string>> given;
 
   [[nodiscard]] bool gives_totals() const { return !jq && !is_unique; }
   [[nodiscard]] bool has_measures() const { return !reduce && (gives_rows || !measures.empty()); }

@@ -20,6 +20,10 @@ namespace {
 constexpr std::string_view kJobFormatLine = "format 1";
 /// spool 0.12 has saved no such setting, but one that also covers the arguments of --jq.
 constexpr const char* kStateArguments = "state-arg";
+/// It has the options that no other setting covers, or else kNoOptions. spool 0.12 has not saved
+/// it.
+constexpr const char* kOtherOptions = "options";
+constexpr std::string_view kNoOptions = "-";
 
 enum class OnChange : std::uint8_t {
   kRefuse,
@@ -36,14 +40,15 @@ struct JobSetting {
   std::string_view shown;  ///< This names it in messages.
   OnChange on_change;
   bool is_hash = false;
+  std::string_view covers = name;  ///< It stands for these options, with blanks between them.
 };
 constexpr auto kJobSettings = std::to_array<JobSetting>({
     {"topics", "the input", OnChange::kRefuse},
     {"results", "results that are", OnChange::kRefuse},
     {"to", "--to", OnChange::kRefuse},
     {"group", "group", OnChange::kRefuse},
-    {"measures", "the measures", OnChange::kRefuse},
-    {"by", "--by", OnChange::kRefuseUnlessDefault},
+    {"measures", "the measures", OnChange::kRefuse, false, "sum"},
+    {"by", "--by", OnChange::kRefuseUnlessDefault, false, "by unique"},
     {"by-each", "totals for each element of --by", OnChange::kRefuseUnlessDefault},
     {"window", "--window", OnChange::kRefuse},
     {"within", "--within", OnChange::kRefuse},
@@ -54,8 +59,11 @@ constexpr auto kJobSettings = std::to_array<JobSetting>({
     {"measured", "measures of", OnChange::kEditUnlessDefault},
     {"reduce", "--reduce", OnChange::kEditOnly},
     {"where", "--where", OnChange::kEdit},
-    {"filters", "--grep, --key or --header", OnChange::kEdit, true},
-    {kStateArguments, "--arg or --argjson", OnChange::kEdit, true},
+    {"filters", "--grep, --key or --header", OnChange::kEdit, true,
+     "key header grep grep-file ignore-case fixed-strings invert-match"},
+    {kStateArguments, "--arg or --argjson", OnChange::kEdit, true,
+     "arg argjson slurpfile rawfile lookup"},
+    {kOtherOptions, "further options", OnChange::kEdit},
     {"key-from", "--key-from", OnChange::kEditAndReshape},
     {"key-names", "the key columns", OnChange::kRefuse},
     {"columns", "the columns", OnChange::kReshape},
@@ -78,6 +86,21 @@ std::string describe_filters(const FilterOptions& options) {
     parts.insert(fmt::format("grep {:d}{:d}{:d} {}", options.ignore_case, options.fixed_strings,
                              options.invert_match, pattern));
   return fmt::to_string(fmt::join(parts, "\n"));
+}
+
+bool is_covered(std::string_view option) {
+  for (const JobSetting& setting : kJobSettings)
+    for (std::string_view rest = setting.covers; !rest.empty();)
+      if (take_field(rest) == option) return true;
+  return false;
+}
+
+std::string describe_other_options(const AggregateOptions& job) {
+  std::vector<std::string> parts;
+  for (const auto& [name, values] : job.given)
+    if (!is_covered(name))
+      parts.push_back(fmt::format("--{} {:?}", name, fmt::to_string(fmt::join(values, " "))));
+  return parts.empty() ? std::string(kNoOptions) : fmt::to_string(fmt::join(parts, " "));
 }
 
 /// A `?` changes nothing for the records that a key or a total has accepted without it.
@@ -103,10 +126,10 @@ bool adds_default(std::string_view old, std::string_view now) {
 
 std::string describe_change(const JobSetting& setting, std::string_view old, std::string_view now) {
   if (setting.is_hash) return fmt::format("was made with another {}", setting.shown);
-  const std::string made = old.empty()
+  const std::string made = old.empty() || old == kNoOptions
                                ? fmt::format("was made with no {}", setting.shown)
                                : fmt::format("was made with {} {}", setting.shown, in_quotes(old));
-  return now.empty() ? made : fmt::format("{}, not {}", made, in_quotes(now));
+  return now.empty() || now == kNoOptions ? made : fmt::format("{}, not {}", made, in_quotes(now));
 }
 
 }  // namespace
@@ -179,6 +202,7 @@ SavedJob SavedJob::of_command(const ConsumeOptions& options, const RecordFilter&
        {"where", all_where},
        {"filters", hash_of_setting(describe_filters(options))},
        {kStateArguments, hash_of_setting(arguments)},
+       {kOtherOptions, describe_other_options(job)},
        {"key-from", tokens(key_from)},
        {"jq", tokens(job.totals_jq)},
        {"jq-arg", hash_of_setting(jq_arguments)}}};
@@ -233,7 +257,8 @@ JobChanges compare_jobs(const SavedJob& saved, const SavedJob& command) {
   for (const JobSetting& setting : kJobSettings) {
     const std::string_view old = saved.setting(setting.name);
     const std::string_view now = command.setting(setting.name);
-    if (old == now || (setting.name == kStateArguments && old.empty())) continue;
+    const bool is_newer = setting.name == kStateArguments || setting.name == kOtherOptions;
+    if (old == now || (is_newer && old.empty())) continue;
     OnChange rule = setting.on_change;
     const bool takes_default =
         rule == OnChange::kEditUnlessDefault || rule == OnChange::kRefuseUnlessDefault;
