@@ -70,7 +70,6 @@ class RunRules {
   Result<StageMark> check() {
     mark_.group = StageMark::hash_of(group_);
     mark_.selection = run_.selection;
-    prefetch_topics();
     if (run_.note.state) TRY(add_id(mark_.outputs, *run_.note.state));
     for (const std::string& name : run_.note.targets)
       if (!is_target_pattern(name)) TRY(add_id(mark_.outputs, name));
@@ -86,19 +85,9 @@ class RunRules {
   }
 
  private:
-  /// A cluster gets one request for all inputs and outputs.
-  void prefetch_topics() {
-    std::set<std::string> names = run_.note.targets;
-    std::erase_if(names, is_target_pattern);
-    if (run_.note.state) names.insert(*run_.note.state);
-    for (const TopicPartition& at : run_.partitions)
-      names.insert(at.topic);
-    prefetched_ = consumer_.find_topics({names.begin(), names.end()});
-  }
-
   Result<void> add_id(StageMark::Topics& topics, const std::string& name) {
-    const auto info = prefetched_.contains(name) ? Result<TopicInfo>(prefetched_.at(name))
-                                                 : consumer_.find_topic(name);
+    const auto& known = run_.known_topics;
+    const auto info = known.contains(name) ? known.at(name) : consumer_.find_topic(name);
     if (!info && info.error().code != Errc::kNotFound) return fail(info.error());
     if (!info) missing_.insert(name);
     topics[name] = info ? StageMark::short_id(info->id) : "";
@@ -273,8 +262,7 @@ class RunRules {
   const StageRun& run_;
   const std::string& group_ = run_.group;
   StageMark mark_;
-  bool has_warned_ = false;  ///< See warn_of_other_program().
-  std::map<std::string, TopicInfo> prefetched_;
+  bool has_warned_ = false;        ///< See warn_of_other_program().
   std::set<std::string> missing_;  ///< These topics of `mark_` do not exist.
 };
 

@@ -16,6 +16,8 @@ struct StageRun {
   GroupRecord record;
   CommitNote note;  ///< This is what the run is going to commit.
   std::set<TopicPartition> partitions = {};
+  /// These have just been looked up. Any other topic costs a request.
+  std::map<std::string, TopicInfo> known_topics = {};
   bool has_start = false;      ///< Its options give a start.
   std::string selection = {};  ///< See StageMark::selection.
   GroupSearch other_groups = {};

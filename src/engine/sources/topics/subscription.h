@@ -109,6 +109,7 @@ class Subscription {
   [[nodiscard]] bool survives_deletion(const std::string& topic) const {
     return finder_.survives_deletion(topic);
   }
+  [[nodiscard]] const TopicFinder& finder() const { return finder_; }
   /// Return a partition by its name, or by the `id` of its current assignment. The result is null
   /// if the partition is not owned(), or if that assignment has ended.
   [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);

@@ -1,6 +1,7 @@
 #include "engine/sources/topics/topic_finder.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
@@ -41,10 +42,18 @@ Result<void> TopicFinder::discover_topics(const std::vector<std::string>& names,
   std::ranges::copy_if(names, std::back_inserter(wanted), [this](const std::string& name) {
     return !options_.partitions || !topics_.contains(name);
   });
-  const auto found = consumer_.find_topics(wanted);
-  for (const std::string& name : wanted)
-    TRY(take_topic(name, found.contains(name) ? found.at(name) : consumer_.find_topic(name),
-                   may_be_missing));
+  std::set<std::string> asked(wanted.begin(), wanted.end());
+  if (!discovered_ && !wanted.empty() && options_.group.name && options_.group.to)
+    asked.insert_range(options_.group.written() |
+                       std::views::filter(std::not_fn(is_target_pattern)));
+  auto found = consumer_.find_topics({asked.begin(), asked.end()});
+  for (const std::string& name : wanted) {
+    const auto topic = found.contains(name) ? found.at(name) : consumer_.find_topic(name);
+    TRY(take_topic(name, topic, may_be_missing));
+    if (topic) found.emplace(name, *topic);
+  }
+  // After a wait for an input, they would be outdated.
+  if (!discovered_ && !options_.retry) first_found_.merge(found);
   return {};
 }
 

@@ -27,6 +27,9 @@ class TopicFinder {
 
   /// Returns the selected topics that have been found, by name.
   [[nodiscard]] const std::map<std::string, TopicInfo>& topics() const { return topics_; }
+  /// Returns the topics that the first discover() has looked up. The outputs of a `--to` stage are
+  /// among them if that took no further request.
+  [[nodiscard]] const std::map<std::string, TopicInfo>& first_found() const { return first_found_; }
   /// Returns whether the first discover() is over, so that anything found now has appeared later.
   [[nodiscard]] bool discovered() const { return discovered_; }
   /// Returns whether a topic that the command line names is not among topics().
@@ -72,6 +75,7 @@ class TopicFinder {
   const ConsumeOptions& options_;
   const Found found_;
   std::map<std::string, TopicInfo> topics_;
+  std::map<std::string, TopicInfo> first_found_;
   bool discovered_ = false;
   std::int64_t next_discovery_ms_ = 0;
 };
