@@ -1,5 +1,6 @@
 #include "backend/stage_mark.h"
 
+#include <filesystem>
 #include <ranges>
 
 #include <fmt/format.h>
@@ -120,8 +121,13 @@ Result<void> check_not_held(std::string_view group, std::string_view topic,
 }
 
 std::string rebuild_command(std::string_view groups, std::string_view keep) {
-  return spool_command(fmt::format("reset-offsets{} --rebuild --keep {}", groups,
-                                   shell_word(keep.empty() ? "before-rebuild" : keep)));
+  std::string directory(keep.empty() ? "before-rebuild" : keep);
+  // An earlier rebuild may have filled the usual one.
+  std::error_code ignored;
+  for (int n = 2; keep.empty() && std::filesystem::exists(directory, ignored); ++n)
+    directory = fmt::format("before-rebuild-{}", n);
+  return spool_command(
+      fmt::format("reset-offsets{} --rebuild --keep {}", groups, shell_word(directory)));
 }
 
 std::string restore_hint(std::string_view topic) {

@@ -3,7 +3,9 @@
 """reset-offsets --rebuild: its plan, its doubts, and the jobs that wait afterwards."""
 
 import json
+import os
 from pathlib import Path
+from unittest import mock
 
 import search_path  # noqa: F401
 from access_control import SECURED, add_admin, spool
@@ -108,7 +110,8 @@ def test_a_held_reader_gets_only_new_records(run):
     run.paste("", status=4)
     assert "'clean' has not refilled" in run.said, run.said
     run(clean(10))
-    run.refused(mail, "would get its records again")
+    with mock.patch.dict(os.environ, TZ="Asia/Tokyo"):  # The hint's time is in UTC in any zone.
+        run.refused(mail, "would get its records again")
     run.paste("")
     equal(sorted(run.quietly(mail)), ["40", "50"])
     equal(problems(run), {})

@@ -3,6 +3,8 @@
 """A change that would double or lose the results of a stage is refused, and its hints lead to exact results."""
 
 import collections
+import re
+from pathlib import Path
 
 import search_path  # noqa: F401
 from harness import equal, main
@@ -10,6 +12,7 @@ from protocol_numbers import OFFSET_FETCH
 from proxied_broker import serve
 from stage_shell import StageShell, on_directory_and_cluster
 
+FIXTURE = Path(__file__).resolve().parents[2] / "golden/totals-job-1.txt"
 DESCRIBE_GROUPS, LIST_GROUPS = 15, 16
 COPY = "consume in -g copy --jq . --to out"
 SUM = "consume in -g sum --sum .n --to sums"
@@ -17,6 +20,30 @@ SUM = "consume in -g sum --sum .n --to sums"
 
 def total(run, topic="sums"):
     return run(f"consume {topic} --last-per-key --jq .n_sum")
+
+
+@on_directory_and_cluster
+def test_totals_keep_their_time_format(run):
+    days = "--window 1d --sum .n --timestamp-from .at --timestamp-format"
+    jobs = {"topic": "--to sums", "table": "--to-table sums --db shop.db"}
+    run("produce in", text='{"n":1,"at":"01.02.2026"}\n')
+    for group, target in jobs.items():
+        run(f"consume in -g {group} {target} {days} %d.%m.%Y")
+    run("produce in", text='{"n":2,"at":"01.02.2026"}\n')
+    for group, target in jobs.items():
+        run.refused(f"consume in -g {group} {target} {days} %m.%d.%Y", "--timestamp-format", "%d.%m.%Y")
+        run.quietly(f"consume in -g {group} {target} {days} %d.%m.%Y")
+    equal(total(run) + run.sql("select period, count from sums"), ["3", "2026-02-01|2"])
+
+
+def test_the_words_of_a_saved_job_stay(root):
+    """A later release would refuse the states of 0.13 if it described the same command with other words."""
+    run = StageShell(root)
+    run("produce in", text="".join(f'{{"n":{n},"at":"01.02.2026"}}\n' for n in range(5000)))
+    run("consume in -g g --to out --distinct .n --arg least 0 --where '.n >= ($least | tonumber)' --window 1d "
+        "--timestamp-from .at --timestamp-format %d.%m.%Y")
+    topic_id = re.search(r"topic_id: (.{8})", next(run.folder.glob("*/in-0/partition.metadata")).read_text())[1]
+    equal(run("consume g.state --last-per-key --key job"), [*FIXTURE.read_text().format(topic_id).splitlines(), ""])
 
 
 @on_directory_and_cluster

@@ -91,10 +91,37 @@ def check_mirror(db):
         equal((db.load("parent"), db.sql("table parent")), ("", ["9"]))
 
 
+def check_changed_mirror(db):
+    db("topics create users staff -c cleanup.policy=compact")
+    db.feed("users", '1~{"name":"ann","active":true}')
+    db.feed("staff", '1~{"name":"bob","active":true}')
+    job = f"-g users --to-table users --db {db.db}"
+    db(f"consume users {job}")
+    db(f"consume staff {job}", status=4)
+    assert "from 'users', whose rows those of 'staff' would replace" in db.said, db.said
+    db(f"consume users {job} --where .active", status=2)
+    assert "stops matching" in db.said, db.said
+    equal(db.sql("select name from users"), ["ann"])
+    db(f"consume users staff {job}")
+    db(f"consume staff {job}")
+
+
+def check_shorter_windows(db):
+    db.feed("hits", '{"n":1}')
+    db.load("hits", "--window 1d --sum .n")
+    db("reset-offsets -g hits --rebuild --discard --execute")
+    db.sql("delete from hits")
+    if db.is_postgres:
+        db.sql(db.load("hits", "--window 1h --sum .n", status=2).split("in SQL, run: ")[1].splitlines()[0])
+    db.load("hits", "--window 1h --sum .n")
+    assert ":00:00" in db.sql("select period from hits")[0]
+
+
 @on_both
 def test_new_tables(db):
     db.sql("create table unused (n integer)")
-    for check in check_records, check_whole_rows, check_totals, check_mirror:
+    for check in check_records, check_whole_rows, check_totals, check_mirror, check_changed_mirror, \
+            check_shorter_windows:
         check(db)
 
 

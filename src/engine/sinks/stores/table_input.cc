@@ -39,13 +39,17 @@ Result<void> TableInput::start(const SqlTable& table, std::span<const StorePosit
   TRY(read_topics());
   const JobOptions& job = context_.options.group;
   const std::string group = job.name ? *job.name : job.peeked.value_or("");
-  bool has_position = false;
+  std::set<std::string> stored_topics;
   has_appended_ = false;
   for (const StorePosition& position : positions) {
-    has_position = has_position || position.job == group;
-    has_appended_ = has_appended_ || (position.job == group && position.appended);
+    if (position.job != group) continue;
+    stored_topics.insert(position.at.topic);
+    has_appended_ = has_appended_ || position.appended;
   }
-  if (!has_started_ && !has_position) TRY(check_new_job(table));
+  // No job of spool 0.12 fills a table that grows, so any job of such a table is checked.
+  const bool is_own_mirror = table.grows && has_keys(table);
+  if (!has_started_ && is_own_mirror) TRY(check_same_input(table, group, stored_topics));
+  if (!has_started_ && (stored_topics.empty() || is_own_mirror)) TRY(check_new_job(table));
   has_started_ = true;
   return {};
 }
@@ -55,6 +59,24 @@ Result<void> TableInput::read_topics() {
   for (const TopicInfo& topic : topics_)
     is_compacted_[topic.name] = topic.config.compacts();
   return {};
+}
+
+/// The rows of a mistyped topic would replace those with the same keys, and no later run of the
+/// right command would bring them back.
+Result<void> TableInput::check_same_input(const SqlTable& table, const std::string& group,
+                                          const std::set<std::string>& stored_topics) const {
+  const auto is_new_table = [&](const TopicInfo& topic) {
+    return topic.config.compacts() && !stored_topics.contains(topic.name);
+  };
+  if (stored_topics.empty() || topics_.empty() || context_.options.include ||
+      !std::ranges::all_of(topics_, is_new_table))
+    return {};
+  return fail(
+      Errc::kExists,
+      fmt::format("group '{}' fills table {} from '{}', whose rows those of '{}' would replace",
+                  group, table.name, fmt::join(stored_topics, "' and '"), topics_.front().name),
+      {"check the name of the topic",
+       "if the table is meant to get its rows too, give this job a group of its own"});
 }
 
 Result<void> TableInput::check_new_job(const SqlTable& table) const {

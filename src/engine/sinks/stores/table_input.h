@@ -2,8 +2,11 @@
 /// Makes the items of --to-table from records, by what their topics and headers say. It also
 /// refuses a new job that would leave wrong rows from a compacted topic: one that filters it by
 /// value into a table with a primary key, as in table_rules.h, and one that appends its records.
+/// In a table that spool has made, it also refuses an old job that has gained such a filter, or
+/// that reads another compacted topic in place of its own.
 
 #include <map>
+#include <set>
 
 #include "engine/databases/database.h"
 #include "engine/sinks/stores/record_store.h"
@@ -28,6 +31,8 @@ class TableInput {
 
  private:
   [[nodiscard]] Result<void> read_topics();
+  [[nodiscard]] Result<void> check_same_input(const SqlTable& table, const std::string& group,
+                                              const std::set<std::string>& stored_topics) const;
   [[nodiscard]] Result<void> check_new_job(const SqlTable& table) const;
 
   SinkContext& context_;

@@ -358,7 +358,7 @@ class TableStore final : public RecordStore {
                   {accept_hint("to go on without them", group), rebuild_hint(group)});
     return fail(
         Errc::kNotFound, text,
-        {"to load them again, run: " +
+        {"to load again those that the input still has, run: " +
          spool_command(fmt::format("reset-offsets -g {} --all-topics --to-earliest --execute",
                                    shell_word(group)))});
   }

@@ -9,6 +9,7 @@
 #include "base/job_fault.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
+#include "base/units.h"
 #include "engine/stages/core/record_copy.h"
 #include "engine/stages/totals/input_checks.h"
 #include "format/escapes.h"
@@ -121,6 +122,22 @@ Result<void> TableTotals::check_primary_key() const {
                           found.empty() ? "none" : fmt::format("({})", fmt::join(found, ", "))),
               {"name a table that does not exist, and spool creates it",
                found.empty() ? "" : "--by NAME=PATH and --window NAME=DUR name the key columns"});
+}
+
+/// PostgreSQL would cut the start of each window to its day, as after a rebuild with shorter
+/// windows.
+Result<void> TableTotals::check_window_type() const {
+  if (options_.window_ms % units::kDayMs == 0) return {};
+  for (const SqlColumn& column : table_.columns)
+    if (column.type == SqlColumn::Type::kDate &&
+        folded_name(column.name) == folded_name(options_.window_name))
+      return fail(
+          Errc::kUsage,
+          fmt::format("the column {} of table {} holds dates, but these windows are not whole days",
+                      in_quotes(column.name), table_.name),
+          {fmt::format("in SQL, run: alter table {} alter {} type timestamptz", table_.name,
+                       sql_name(column.name))});
+  return {};
 }
 
 const std::string& TableTotals::group() const {
@@ -257,6 +274,7 @@ Result<DerivedBatch> TableTotals::update(StoreItems items, Facts facts) {
   // A dry run may try any edit.
   TRY_ASSIGN(const bool reshapes,
              saved ? continue_job(*saved, job, facts.is_reset || !stores) : Result<bool>(false));
+  if (options_.gives_totals()) TRY(check_window_type());
 
   // A reset may have accepted a new table.
   const bool writes_all =

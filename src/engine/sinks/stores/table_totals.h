@@ -41,6 +41,7 @@ class TableTotals {
 
  private:
   [[nodiscard]] Result<void> check_primary_key() const;
+  [[nodiscard]] Result<void> check_window_type() const;
   [[nodiscard]] Result<std::optional<SavedJob>> read_job(Facts facts);
   [[nodiscard]] Result<bool> continue_job(const SavedJob& saved, const SavedJob& job,
                                           bool is_reset) const;

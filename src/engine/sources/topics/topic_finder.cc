@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/target_pattern.h"
 #include "engine/sources/topics/read_range.h"
 #include "format/pattern.h"
 #include "store/internal_topics.h"
