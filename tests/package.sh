@@ -64,6 +64,9 @@ wanted() {
 		page=$(basename "$page" .md)
 		echo "share/man/man${page##*.}/$page$2"
 	done
+	while read -r link _; do
+		echo "share/man/man${link##*.}/$link$2"
+	done <"$source/.packaging/manual/links.txt"
 }
 
 # From the build, anywhere.

@@ -21,6 +21,9 @@ trap 'rm -rf "$dir"' EXIT
 		sed -nE -e "/.{81}/s|^ *|$source: over 80 columns in the man page: |p" \
 			-e '/`|\*[[:alnum:]][[:alnum:] -]*\*|\]\(|\.md[>#]|<#|\|---/'"s|^ *|$source: Markdown in the man page: |p" "$dir/text"
 	done
+	while read -r link page; do
+		[ -e "man/$page.md" ] || echo ".packaging/manual/links.txt: $link leads to no page"
+	done <.packaging/manual/links.txt
 	grep -q 'spool.*(1), Exit status' "$dir/spool-questions.7" ||
 		echo 'man/spool-questions.7.md: the man page does not say where the answers are'
 } >"$dir/found"

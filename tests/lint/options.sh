@@ -2,6 +2,7 @@
 # The options of --help and those of the manual are the same: letters, long names, aliases, values.
 # Common ones stand in spool(1), those of a command in its own page; and each command has a page.
 # spool-programs(7) explains some of consume's options at length, and must spell them the same.
+# The subcommands of serve each have a section of spool-security(7), below their shared options.
 set -eu
 . tests/lint/common.sh
 : "${SPOOL:?the path of the program}"
@@ -109,9 +110,9 @@ compare() {
 		sed 's|^|man/spool-programs.7.md: not in --help: |'
 	for command in $("$SPOOL" serve --help | sed -n 's/^  \([a-z]*\) ACTION .*/\1/p'); do
 		"$SPOOL" serve "$command" --help | of_help own >"$dir/help"
-		of_manual "man/spool-serve-$command.8.md" >"$dir/manual"
-		compare "man/spool-serve-$command.8.md"
-		commands="$commands serve-$command"
+		awk -v own="### spool serve $command" '/^##/ { here = $0 == own || /^## Managing users/ } here' \
+			man/spool-security.7.md | of_manual >"$dir/manual"
+		compare "man/spool-security.7.md, serve $command"
 	done
 	for page in man/spool-*.1.md man/spool-*.8.md; do
 		command=${page#man/spool-}

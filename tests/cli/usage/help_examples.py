@@ -9,6 +9,7 @@ import tempfile
 from pathlib import Path
 
 MANUAL = Path(__file__).resolve().parents[3] / "man"
+LINKS = (MANUAL.parent / ".packaging/manual/links.txt").read_text().split()[::2]
 SETUP = """
 seq 200 >app.log
 spool produce events app.log
@@ -88,7 +89,7 @@ def check_brief(command, full, examples, fixture):
     for word in re.findall(r"^  ([a-z][a-z-]*) ", full, re.M):
         assert re.search(rf" {word}\b", text), f"{command} -h does not name {word}"
     more = re.fullmatch(rf"All options: {command}(?: [A-Z]+)? --help +Manual: man (\S+)", lines[-1])
-    assert more and list(MANUAL.glob(more[1] + ".[18].md")), text
+    assert more and (list(MANUAL.glob(more[1] + ".[18].md")) or more[1] + ".8" in LINKS), text
 
 
 def check_help(command, fixture):
