@@ -3,6 +3,7 @@
 # Common ones stand in spool(1), those of a command in its own page; and each command has a page.
 # spool-programs(7) explains some of consume's options at length, and must spell them the same.
 # The subcommands of serve each have a section of spool-security(7), below their shared options.
+# A section may repeat a shared option to give it more names.
 set -eu
 . tests/lint/common.sh
 : "${SPOOL:?the path of the program}"
@@ -111,7 +112,9 @@ compare() {
 	for command in $("$SPOOL" serve --help | sed -n 's/^  \([a-z]*\) ACTION .*/\1/p'); do
 		"$SPOOL" serve "$command" --help | of_help own >"$dir/help"
 		awk -v own="### spool serve $command" '/^##/ { here = $0 == own || /^## Managing users/ } here' \
-			man/spool-security.7.md | of_manual >"$dir/manual"
+			man/spool-security.7.md | of_manual |
+			awk '{ row[$2] = length($0) > length(row[$2]) ? $0 : row[$2] } END { for (name in row) print row[name] }' |
+			sort >"$dir/manual"
 		compare "man/spool-security.7.md, serve $command"
 	done
 	for page in man/spool-*.1.md man/spool-*.8.md; do
