@@ -179,19 +179,22 @@ def check_offload(root, trusted, s3, https):
 
 
 def check_databases(root):
-    """Includes the README's pipeline. PostgreSQL runs outside the root, and has its socket inside."""
+    """Includes the README's pipelines. PostgreSQL runs outside the root, and has its socket inside."""
     load = """echo '{"n":7}' | spool -d tables produce t; spool -d tables consume t --to-table t"""
     host("sqlite3 shop.db 'create table t (n integer)'", cwd=root.home)
     os.chown(root.home / "shop.db", USER, USER)
     root.output(f"{load} -g lite --db shop.db")
     assert host("sqlite3 shop.db 'select n from t'", cwd=root.home) == "7\n"
-    host("sqlite3 shop.db 'create table hits (hour primary key, n)'", cwd=root.home)
+    host("sqlite3 shop.db 'create table sales (id primary key, eur); insert into sales values (1,5), (2,7)'",
+         cwd=root.home)
     root.output("""export SPOOL_DIR=tables TZ=UTC
         printf '2026-01-30 %s GET /cart\\n' 09:10:00 09:40:00 10:05:00 >web.log
         spool produce web web.log --resume web.state --timestamp-format auto
-        spool consume web -g count --window 1h --to hourly
-        spool consume hourly -g report --to-table hits --db shop.db --jq '{hour: .window, n: .value}'""")
-    assert host("sqlite3 shop.db 'select n from hits'", cwd=root.home) == "2\n1\n"
+        spool consume web -g report --window 1h --to-table hits --db report.db
+        spool produce sales --from-table sales --db shop.db --resume sales.state
+        spool consume sales -g mirror --to-table sales --db copy.db""")
+    assert host("sqlite3 report.db 'select count from hits'", cwd=root.home) == "2\n1\n"
+    assert host("sqlite3 copy.db 'select eur from sales'", cwd=root.home) == "5\n7\n"
     root.path.parent.chmod(0o711)
     with contextlib.chdir(root.home), postgres():
         host("psql -Xqc 'create table t (n integer)'")

@@ -35,13 +35,15 @@ printf '%s\n' security.protocol=SSL ssl.ca.location=broker.pem >tls.conf
 round_trip tls three -b "$(sed -n 's/^BROKERS=//p' tls-address)" --command-config tls.conf
 reaches_databases "$SPOOL"
 
-# The README's pipeline.
+# The README's pipelines.
 DEBIAN_FRONTEND=noninteractive apt-get install -y sqlite3
 export TZ=UTC
 printf '2026-01-30 %s GET /cart\n' 09:10:00 09:40:00 10:05:00 >web.log
-sqlite3 report.db 'create table hits (hour primary key, n)'
 spool produce web web.log --resume web.state --timestamp-format auto
-spool consume web -g count --window 1h --to hourly
-spool consume hourly -g report --to-table hits --db report.db --jq '{hour: .window, n: .value}'
-expect_eq 2,1 "$(sqlite3 report.db 'select group_concat(n) from hits')" report
+spool consume web -g report --window 1h --to-table hits --db report.db
+expect_eq 2,1 "$(sqlite3 report.db 'select group_concat(count) from hits')" report
+sqlite3 app.db 'create table sales (id primary key, eur); insert into sales values (1,5), (2,7)'
+spool produce sales --from-table sales --db app.db --resume sales.state
+spool consume sales -g mirror --to-table sales --db copy.db
+expect_eq 5,7 "$(sqlite3 copy.db 'select group_concat(eur) from sales')" replica
 echo 'the package works'

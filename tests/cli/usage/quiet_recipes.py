@@ -40,6 +40,7 @@ OTHER_INPUT = {
     "-g shop --to totals": """echo '{"count":1,"price":2}' | spool produce orders""",
     "spool consume large -g": """echo 'bob:{"n":200}' | spool produce large -K:""",
     "-g enrich --lookup c customers -J --to 'region-*'": """echo '{"customer":8}' | spool produce purchases""",
+    "--from-table sales": 'sqlite3 shop.db "replace into sales values ($RUN, 1)"',
     "-g redrive": "echo 4 | spool produce jobs.dlq",
     "shop/run.sh": """echo '{"path":"/'$RUN'","status":500}' >>shop/access.log""",
     "--to-dir copy ": "echo $RUN | spool produce events -b 127.0.0.1:9092",

@@ -37,7 +37,8 @@ pids="$pids -$pid"
 finish "$pid" 130
 expect_status 0
 diff shown out || fail 'the examples print something else than is shown (<)'
-! grep -qv "^spool: created the SQLite file '.*/report.db'$" err || fail "unexpected messages: $(cat err)"
+! grep -qv "^spool: created the SQLite file '.*/\(report\|copy\).db'$" err || fail "unexpected messages: $(cat err)"
+expect_eq '1|5,2|7' "$(sqlite3 "$T"/tmp.*/copy.db 'select id, eur from sales' | paste -sd,)" 'the replica'
 ! kill -0 "-$pid" 2>/dev/null || fail 'the examples leave a process running'
 expect_eq build "$(ls -A tree)" 'the files in the source tree'
 
