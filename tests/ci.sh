@@ -14,6 +14,8 @@
 #   kafka         tests/kafka, against Apache Kafka from Maven, MIT's KDC and franz-go's kfake,
 #                 and with KafkaJS and kafka-python
 #   kafka-sample  of those, the ones labelled `sample`
+#   optional      a rolling upgrade from the previous release, Apicurio Registry and SeaweedFS;
+#                 optional.sh installs each program that its variable does not name
 #   archive       the command-line tests, on the program that .packaging/archive.sh has built
 # Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
@@ -26,10 +28,10 @@ for step; do
 	lint) groups="$groups lint" ;;
 	asan | asan-sample | fuzz | coverage) groups="$groups sanitizers" ;;
 	kafka) groups="$groups kafka kerberos node" ;;
-	kafka-sample) groups="$groups kafka" ;;
+	kafka-sample | optional) groups="$groups kafka" ;;
 	*)
 		echo "ci.sh: unknown step '$step'; use quick, slow, all, seeds, lint, asan, asan-sample, tsan," \
-			"fuzz, coverage, kafka, kafka-sample or archive" >&2
+			"fuzz, coverage, kafka, kafka-sample, optional or archive" >&2
 		exit 2
 		;;
 	esac
@@ -89,6 +91,16 @@ run_archive() {
 	cmake --preset shipped -DSPOOL_ARCHIVE="$top"
 	run shipped golden $((cores * 4)) -L '^cli$'
 }
+# provide VARIABLE PROGRAM: if PROGRAM cannot be installed, the step fails and the other tests run.
+provide() {
+	[ -z "$(printenv "$1")" ] || return 0
+	# shellcheck disable=SC2016  # the inner shell expands them
+	if phase "$step $2" sh -c 'sh tests/optional.sh "$1" >"$2"' sh "$2" "$work/path"; then
+		export "$1=$(cat "$work/path")"
+	else
+		status=1
+	fi
+}
 # run_kafka [CTEST-OPTION...]
 run_kafka() {
 	phase "$step download" sh tests/kafka/launcher/fetch
@@ -117,6 +129,12 @@ for step; do
 	fuzz) run fuzz spool_libfuzzer "$cores" -L libfuzzer ;;
 	coverage) run_coverage ;;
 	archive) run_archive ;;
+	optional)
+		provide SPOOL_OLD old
+		provide SPOOL_TEST_REGISTRY_JAR registry
+		provide SPOOL_SEAWEEDFS seaweedfs
+		run release spool "$cores" -R '^cli\.(replicas_upgrade|registry_real|tier_seaweedfs)$'
+		;;
 	kafka)
 		build_kfake
 		export SPOOL_STOCK_CLIENTS="$PWD/build/stock-clients"

@@ -22,6 +22,8 @@ jobs:
             command: sh tests/setup.sh ccache && sh tests/ci.sh asan-sample
           - name: kafka
             command: sh tests/setup.sh ccache && sh tests/ci.sh kafka-sample
+          - name: optional
+            command: sh tests/setup.sh ccache && sh tests/ci.sh optional
     runs-on: ubuntu-24.04
     timeout-minutes: 100
     container:
@@ -43,6 +45,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The rolling upgrade builds the previous release from the history.
+          fetch-depth: ${{ matrix.name == 'optional' && '0' || '1' }}
       - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -111,8 +111,7 @@ class Moto(Server):
 class SeaweedFS(Server):
     """SeaweedFS with signature checks on and telemetry off. $SPOOL_SEAWEEDFS is the path of `weed`:
 
-    micromamba create -y -p /tmp/weed -c conda-forge seaweedfs
-    export SPOOL_SEAWEEDFS=/tmp/weed/bin/weed
+    export SPOOL_SEAWEEDFS=$(sh tests/optional.sh seaweedfs)
     """
 
     def _command(self, port, directory):

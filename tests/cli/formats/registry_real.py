@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Runs the interoperability tests of registry_client.py against Apicurio Registry, on demand:
+"""Runs the interoperability tests of registry_client.py against Apicurio Registry.
 
-    mvn -q dependency:copy -Dartifact=io.apicurio:apicurio-registry-app:2.3.1.Final:tar.gz:all -DoutputDirectory=.
-    tar xzf apicurio-registry-app-2.3.1.Final-all.tar.gz
-    export SPOOL_TEST_REGISTRY_JAR=$PWD/apicurio-registry-app-2.3.1.Final-runner.jar"""
+Skipped unless SPOOL_TEST_REGISTRY_JAR names its runner jar; `sh tests/ci.sh optional` sets that up.
+"""
 
 import http.client
 import os
@@ -33,7 +32,7 @@ def ready(port):
 def main():
     jar = os.environ.get("SPOOL_TEST_REGISTRY_JAR")
     if not jar:
-        print("skipped: SPOOL_TEST_REGISTRY_JAR is not set")
+        print("skipped: SPOOL_TEST_REGISTRY_JAR is not set; sh tests/ci.sh optional runs this test")
         return 77
     [port] = free_ports(1)
     argv = ["java", "-Dquarkus.http.host=127.0.0.1", f"-Dquarkus.http.port={port}", "-jar", os.path.abspath(jar)]

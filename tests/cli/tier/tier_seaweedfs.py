@@ -21,7 +21,7 @@ def test_wrong_secret(root, s3, proxy):
 
 
 if not os.environ.get("SPOOL_SEAWEEDFS"):
-    print("SKIP: SPOOL_SEAWEEDFS is not set")
+    print("SKIP: SPOOL_SEAWEEDFS is not set; sh tests/ci.sh optional runs this test")
     sys.exit(77)
 with SeaweedFS() as server, FaultProxy(server.endpoint) as in_front:
     run_tests(globals(), server, in_front)
