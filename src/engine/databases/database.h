@@ -1,6 +1,6 @@
 #pragma once
-/// What --to-table and --from-table need of PostgreSQL and SQLite. Their libraries are loaded on
-/// first use.
+/// Database is one connection to PostgreSQL or SQLite, with what --to-table and --from-table need
+/// of both. Their libraries are loaded on first use.
 ///
 /// The errors are those of RecordStore, and none quotes a URL. Besides those, Errc::kInvalid means
 /// that the database refuses a row, and Errc::kDenied that the user lacks a right. An error with

@@ -1,5 +1,6 @@
 #pragma once
-/// Reads a record's terms: its value for each measure, and its keys of --by.
+/// TermReader is the first step of a total. It takes from a record what the total needs, which is
+/// called its terms: its value for each measure, and its keys of --by.
 
 #include <span>
 
