@@ -19,7 +19,7 @@
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "endpoint/offset_reset.h"
-#include "engine/sinks/topic/printing_producer.h"
+#include "engine/sinks/dry_run/printing_producer.h"
 #include "format/schema/avro.h"
 #include "format/schema/protobuf.h"
 #include "format/values.h"

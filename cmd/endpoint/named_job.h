@@ -8,7 +8,7 @@
 
 #include "endpoint/endpoint.h"
 #include "engine/health/job_report.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 
 namespace spool {
 

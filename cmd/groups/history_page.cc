@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "engine/job/offset_spec.h"
+#include "engine/options/offset_spec.h"
 #include "io/owner.h"
 
 namespace spool {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "engine/text/format_out.h"
+#include "engine/output_formats/format_out.h"
 #include "format/schema/serde.h"
 
 namespace spool {

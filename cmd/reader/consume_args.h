@@ -2,7 +2,7 @@
 /// Reads the options that consume and replay share.
 
 #include "cli/options.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 
 namespace spool {
 

@@ -5,7 +5,7 @@
 
 #include "backend/consumer.h"
 #include "cli/context.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "engine/sources/topics/record_filter.h"
 #include "runtime/output.h"
 

@@ -6,7 +6,7 @@
 /// - With -f, --from alone is a position, and an end time also ends the command.
 
 #include "cli/options.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 
 namespace spool {
 

@@ -17,7 +17,7 @@
 #include "engine/replay/replay_attempt.h"
 #include "engine/replay/replay_loop.h"
 #include "engine/replay/replay_overlap.h"
-#include "engine/sinks/topic/printing_producer.h"
+#include "engine/sinks/dry_run/printing_producer.h"
 #include "engine/sources/topics/read_range.h"
 #include "engine/sources/topics/topic_tail.h"
 #include "engine/stages/core/dead_letter.h"

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "engine/job/offset_spec.h"
+#include "engine/options/offset_spec.h"
 #include "format/values.h"
 
 namespace spool {

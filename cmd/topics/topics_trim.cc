@@ -7,7 +7,7 @@
 #include "cli/confirm.h"
 #include "cli/console.h"
 #include "endpoint/affected_stages.h"
-#include "engine/job/offset_spec.h"
+#include "engine/options/offset_spec.h"
 #include "format/escapes.h"
 #include "store/trimmable.h"
 #include "topics/plan_sources.h"

@@ -1,7 +1,7 @@
 #pragma once
 /// Finds and signals all processes of a job, and kills those of running jobs when spool dies. Here
 /// a job is one run of the user's command, as with --exec or --pipe. The code that starts such
-/// commands (engine/process/command.h) uses these classes.
+/// commands (engine/child_processes/command.h) uses these classes.
 ///
 /// A job stays in spool's process group, so that it can prompt on the terminal. Its processes are
 /// therefore found in /proc: those with the job's SPOOL_JOB in their environment, and their

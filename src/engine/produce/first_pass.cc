@@ -7,7 +7,7 @@
 #include "backend/signals.h"
 #include "engine/produce/keyless_input.h"
 #include "engine/produce/parallel_check.h"
-#include "engine/sinks/topic/printing_producer.h"
+#include "engine/sinks/dry_run/printing_producer.h"
 
 namespace spool {
 namespace {

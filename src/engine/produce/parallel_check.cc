@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "engine/sinks/topic/printing_producer.h"
+#include "engine/sinks/dry_run/printing_producer.h"
 #include "runtime/crew.h"
 
 namespace spool {

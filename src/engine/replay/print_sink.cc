@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "engine/text/record_output.h"
+#include "engine/output_formats/record_output.h"
 
 namespace spool {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <string>
 
+#include "engine/output_formats/printer.h"
 #include "engine/replay/replay_sink.h"
 #include "engine/sources/topics/record_filter.h"
-#include "engine/text/printer.h"
 #include "runtime/output.h"
 
 namespace spool {

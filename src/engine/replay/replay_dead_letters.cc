@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "engine/replay/restored_dead_letters.h"
-#include "engine/sinks/topic/printing_producer.h"
+#include "engine/sinks/dry_run/printing_producer.h"
 
 namespace spool {
 namespace {

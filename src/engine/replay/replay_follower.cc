@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/job/field_notice.h"
+#include "engine/options/field_notice.h"
 
 namespace spool {
 namespace {

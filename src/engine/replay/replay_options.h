@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "backend/resume/resume_file.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "format/schema/serde.h"
 
 namespace spool {

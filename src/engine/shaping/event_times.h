@@ -15,7 +15,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/job/shape_options.h"
+#include "engine/options/shape_options.h"
 #include "engine/shaping/field_time.h"
 #include "engine/shaping/unparsed_time_notice.h"
 #include "runtime/last_event_times.h"

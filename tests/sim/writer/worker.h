@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "engine/process/process.h"
+#include "engine/child_processes/process.h"
 #include "world.h"
 
 namespace spool::sim {

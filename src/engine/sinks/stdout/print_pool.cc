@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "backend/relay.h"
+#include "engine/output_formats/record_output.h"
 #include "engine/sources/topics/batch_search.h"
-#include "engine/text/record_output.h"
 #include "format/jq/row_scout.h"
 #include "format/parsed_record.h"
 #include "runtime/crew.h"

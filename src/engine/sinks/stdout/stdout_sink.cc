@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "base/long_wait.h"
+#include "engine/output_formats/record_output.h"
 #include "engine/sinks/stdout/ack_fd.h"
 #include "engine/sources/topics/sink.h"
-#include "engine/text/record_output.h"
 
 namespace spool {
 namespace {

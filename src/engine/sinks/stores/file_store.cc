@@ -7,9 +7,9 @@
 
 #include "base/shell_words.h"
 #include "engine/shaping/event_times.h"
+#include "engine/sinks/dry_run/dry_run.h"
 #include "engine/sinks/stores/file_folder.h"
 #include "engine/sinks/stores/path_pattern.h"
-#include "engine/sinks/topic/dry_run.h"
 #include "format/local_zone.h"
 #include "io/posix_fs.h"
 

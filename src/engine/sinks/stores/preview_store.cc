@@ -1,7 +1,7 @@
 /// The store of --dry-run. It prints what a table or a folder would get, and saves no position.
 
+#include "engine/sinks/dry_run/dry_run.h"
 #include "engine/sinks/stores/record_store.h"
-#include "engine/sinks/topic/dry_run.h"
 
 namespace spool {
 namespace {

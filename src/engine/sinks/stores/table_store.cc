@@ -10,11 +10,11 @@
 #include "base/job_fault.h"
 #include "base/shell_words.h"
 #include "base/text_file.h"
+#include "engine/sinks/dry_run/dry_run.h"
 #include "engine/sinks/stores/batch_writer.h"
 #include "engine/sinks/stores/positions_table.h"
 #include "engine/sinks/stores/table_input.h"
 #include "engine/sinks/stores/table_totals.h"
-#include "engine/sinks/topic/dry_run.h"
 #include "format/escapes.h"
 
 namespace spool {

@@ -10,7 +10,7 @@
 #include "backend/prefetching_producer.h"
 #include "base/check.h"
 #include "base/job_fault.h"
-#include "engine/sinks/topic/printing_producer.h"
+#include "engine/sinks/dry_run/printing_producer.h"
 #include "engine/stages/core/dead_letter.h"
 #include "engine/stages/core/table_rules.h"
 #include "engine/stages/core/tombstone_guard.h"

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/process/command.h"
+#include "engine/child_processes/command.h"
 #include "engine/sinks/topic/checkpointed_output.h"
 
 namespace spool {

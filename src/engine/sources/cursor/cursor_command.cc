@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/job_pulse.h"
-#include "engine/job/field_notice.h"
-#include "engine/process/line_limit.h"
+#include "engine/child_processes/line_limit.h"
+#include "engine/options/field_notice.h"
 #include "format/escapes.h"
 #include "runtime/commit_policy.h"
 

@@ -22,8 +22,8 @@
 
 #include "backend/producer.h"
 #include "base/backoff.h"
-#include "engine/process/command.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/command.h"
+#include "engine/child_processes/outcome.h"
 #include "engine/sources/cursor/cursor.h"
 #include "format/framing.h"
 

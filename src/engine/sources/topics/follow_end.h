@@ -7,7 +7,7 @@
 
 #include "backend/partition_reader.h"
 #include "base/clock.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 
 namespace spool {
 

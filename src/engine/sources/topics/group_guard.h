@@ -14,7 +14,7 @@
 
 #include "backend/backend.h"
 #include "backend/consumer.h"
-#include "engine/job/job_options.h"
+#include "engine/options/job_options.h"
 
 namespace spool {
 

@@ -22,7 +22,7 @@
 #include "backend/offset_ownership.h"
 #include "backend/undo_point.h"
 #include "base/reporter.h"
-#include "engine/job/job_options.h"
+#include "engine/options/job_options.h"
 #include "group/move_history.h"
 
 namespace spool {

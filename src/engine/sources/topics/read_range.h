@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "backend/partition_reader.h"
-#include "engine/job/consume_options.h"
-#include "engine/text/printer.h"
+#include "engine/options/consume_options.h"
+#include "engine/output_formats/printer.h"
 #include "runtime/engine_context.h"
 
 namespace spool {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/job_fault.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "format/jq/program_facts.h"
 #include "format/json_type.h"
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "backend/consumer.h"
-#include "engine/job/filter_options.h"
+#include "engine/options/filter_options.h"
 #include "format/pattern.h"
 #include "runtime/bad_record_policy.h"
 

@@ -10,10 +10,10 @@
 
 #include "backend/producer.h"
 #include "backend/signals.h"
+#include "engine/output_formats/printer.h"
 #include "engine/sources/topics/record_decoder.h"
 #include "engine/sources/topics/record_run.h"
 #include "engine/sources/topics/subscription.h"
-#include "engine/text/printer.h"
 #include "runtime/engine_context.h"
 #include "runtime/output.h"
 

@@ -13,7 +13,7 @@
 
 #include "backend/partition_reader.h"
 #include "backend/resume/resume_file.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "format/pattern.h"
 
 namespace spool {

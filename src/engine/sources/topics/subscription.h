@@ -24,8 +24,8 @@
 #include <vector>
 
 #include "backend/stage_mark.h"
-#include "engine/job/commit_rule.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/commit_rule.h"
+#include "engine/options/consume_options.h"
 #include "engine/sources/topics/consumed_partition.h"
 #include "engine/sources/topics/follow_end.h"
 #include "engine/sources/topics/group_guard.h"

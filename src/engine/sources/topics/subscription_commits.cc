@@ -6,7 +6,7 @@
 
 #include "backend/commit_note.h"
 #include "base/clock.h"
-#include "engine/job/field_notice.h"
+#include "engine/options/field_notice.h"
 #include "engine/sources/topics/subscription.h"
 #include "group/partition_metadata.h"
 #include "io/posix_fs.h"

@@ -11,7 +11,7 @@
 #include "backend/store_mark.h"
 #include "base/clock.h"
 #include "base/shell_words.h"
-#include "engine/job/field_notice.h"
+#include "engine/options/field_notice.h"
 #include "engine/sources/topics/read_range.h"
 #include "engine/sources/topics/start_rules.h"
 #include "engine/sources/topics/subscription.h"

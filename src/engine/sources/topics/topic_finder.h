@@ -8,7 +8,7 @@
 #include <string>
 
 #include "backend/consumer.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 
 namespace spool {
 

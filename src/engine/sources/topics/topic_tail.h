@@ -14,7 +14,7 @@
 
 #include "backend/partition_reader.h"
 #include "backend/time_merge.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "engine/sources/topics/record_decoder.h"
 #include "runtime/engine_context.h"
 

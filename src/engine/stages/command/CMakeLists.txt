@@ -1,2 +1,2 @@
 # The stages that run a user's command: --exec, --run, --pipe and --stream.
-spool_extend(spool_engine HOT command_output.cc pipe_runner.cc stream/*.cc)
+spool_extend(spool_engine HOT command_output.cc pipe_*.cc stream/*.cc)

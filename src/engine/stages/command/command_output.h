@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/process/process.h"
+#include "engine/child_processes/process.h"
 #include "engine/stages/core/result_builder.h"
 
 namespace spool {

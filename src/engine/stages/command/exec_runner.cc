@@ -9,10 +9,10 @@
 
 #include <fmt/format.h>
 
-#include "engine/process/job_log.h"
-#include "engine/process/line_limit.h"
+#include "engine/child_processes/line_limit.h"
 #include "engine/stages/command/circuit_breaker.h"
 #include "engine/stages/command/command_output.h"
+#include "engine/stages/command/job_log.h"
 #include "engine/stages/command/job_notices.h"
 #include "engine/stages/command/partition_jobs.h"
 #include "engine/stages/command/poison_pill_detector.h"

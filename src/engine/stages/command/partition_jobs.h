@@ -16,7 +16,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "engine/process/command.h"
+#include "engine/child_processes/command.h"
 #include "engine/stages/core/job.h"
 
 namespace spool {

@@ -13,10 +13,10 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "engine/process/command.h"
-#include "engine/process/job_log.h"
-#include "engine/process/pipe_feed.h"
+#include "engine/child_processes/command.h"
 #include "engine/stages/command/command_output.h"
+#include "engine/stages/command/job_log.h"
+#include "engine/stages/command/pipe_feed.h"
 #include "engine/stages/command/reader_watch.h"
 #include "engine/stages/core/failure_hints.h"
 #include "engine/stages/core/result_transaction.h"

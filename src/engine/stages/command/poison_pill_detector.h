@@ -17,7 +17,7 @@
 #include <map>
 #include <set>
 
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
 #include "engine/stages/core/runner.h"
 
 namespace spool {

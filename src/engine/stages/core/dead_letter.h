@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "backend/producer.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
 #include "engine/stages/core/program_input.h"
 #include "runtime/engine_context.h"
 

@@ -7,7 +7,7 @@
 #include "base/job_pulse.h"
 #include "base/long_wait.h"
 #include "base/text_file.h"
-#include "engine/process/shell_command.h"
+#include "engine/child_processes/shell_command.h"
 #include "engine/sources/topics/offsets_file.h"
 #include "engine/stages/core/failure_hints.h"
 #include "format/escapes.h"

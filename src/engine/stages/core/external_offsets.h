@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "engine/process/command.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/command.h"
+#include "engine/child_processes/outcome.h"
 
 namespace spool {
 

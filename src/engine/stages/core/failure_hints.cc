@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/shell_words.h"
-#include "engine/process/shell_command.h"
+#include "engine/child_processes/shell_command.h"
 
 namespace spool {
 namespace {

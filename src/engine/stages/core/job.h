@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/job/job_options.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
+#include "engine/options/job_options.h"
 #include "engine/stages/core/record_copy.h"
 #include "engine/stages/core/result_builder.h"
 

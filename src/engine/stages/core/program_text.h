@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "engine/output_formats/record_output.h"
 #include "engine/stages/core/program_input.h"
-#include "engine/text/record_output.h"
 
 namespace spool {
 

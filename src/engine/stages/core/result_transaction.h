@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/long_wait.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
 #include "engine/stages/core/dead_letter.h"
 #include "engine/stages/core/failure_streak.h"
 #include "engine/stages/core/record_copy.h"

@@ -6,7 +6,7 @@
 
 #include "backend/record_limit.h"
 #include "base/clock.h"
-#include "engine/process/command.h"
+#include "engine/child_processes/command.h"
 
 namespace spool {
 

@@ -15,9 +15,9 @@
 
 #include "backend/signals.h"
 #include "base/check.h"
-#include "engine/job/commit_rule.h"
-#include "engine/job/consume_options.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
+#include "engine/options/commit_rule.h"
+#include "engine/options/consume_options.h"
 #include "engine/shaping/record_shaper.h"
 #include "engine/sources/topics/record_decoder.h"
 #include "engine/sources/topics/record_run.h"

@@ -14,7 +14,7 @@
 #include <string>
 
 #include "backend/producer.h"
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 
 namespace spool {
 

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "engine/job/field_notice.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
+#include "engine/options/field_notice.h"
+#include "engine/output_formats/record_output.h"
 #include "engine/stages/totals/aggregator.h"
 #include "engine/stages/totals/input_checks.h"
-#include "engine/text/record_output.h"
 
 namespace spool {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <array>
 
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "engine/shaping/event_times.h"
 #include "engine/stages/totals/key_types.h"
 #include "engine/stages/totals/measures.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <span>
 
-#include "engine/job/program_options.h"
+#include "engine/options/program_options.h"
 #include "format/jq/exact_number.h"
 #include "format/values.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/job/consume_options.h"
+#include "engine/options/consume_options.h"
 #include "engine/sources/topics/record_filter.h"
 
 namespace spool {

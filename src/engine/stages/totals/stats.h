@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/job/program_options.h"
+#include "engine/options/program_options.h"
 #include "format/jq/exact_number.h"
 
 namespace spool {

@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "engine/job/program_options.h"
+#include "engine/options/program_options.h"
 #include "engine/stages/totals/key_order.h"
 #include "format/jq/plain_path.h"
 

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/text/format_out.h"
+#include "engine/output_formats/format_out.h"
 
 namespace spool {
 namespace {

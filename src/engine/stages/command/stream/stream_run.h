@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/process/process.h"
+#include "engine/child_processes/process.h"
 #include "engine/stages/core/program_input.h"
 #include "engine/stages/core/record_copy.h"
 #include "format/byte_scan.h"

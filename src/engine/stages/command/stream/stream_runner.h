@@ -17,8 +17,8 @@
 
 #include <map>
 
-#include "engine/process/command.h"
-#include "engine/process/job_log.h"
+#include "engine/child_processes/command.h"
+#include "engine/stages/command/job_log.h"
 #include "engine/stages/command/poison_pill_detector.h"
 #include "engine/stages/command/stream/stream_answers.h"
 #include "engine/stages/command/stream/stream_forecast.h"

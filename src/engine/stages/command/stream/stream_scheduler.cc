@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "engine/process/outcome.h"
+#include "engine/child_processes/outcome.h"
 
 namespace spool {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "engine/consume/consume_ending.h"
+#include "engine/consume_loop/consume_ending.h"
 #include "engine/sources/files/text_ending.h"
 
 namespace spool {

@@ -1,0 +1,2 @@
+# The sink of --dry-run, which prints what another sink would store.
+spool_extend(spool_engine)
