@@ -1,6 +1,7 @@
 #pragma once
-/// Where groups once were. The offsets topic has their earlier commits until it is compacted, even
-/// those in a deleted topic. Only for messages: damage silently ends the search.
+/// Finds where the groups of a backup once were, for the messages of a restore. The offsets topic
+/// has their earlier commits until it is compacted, even those in a deleted topic. Damage silently
+/// ends the search.
 
 #include <map>
 #include <string>
