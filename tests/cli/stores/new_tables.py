@@ -120,8 +120,8 @@ def check_shorter_windows(db):
 @on_both
 def test_new_tables(db):
     db.sql("create table unused (n integer)")
-    for check in check_records, check_whole_rows, check_totals, check_mirror, check_changed_mirror, \
-            check_shorter_windows:
+    for check in check_records, check_whole_rows, check_totals, check_changed_mirror, check_shorter_windows, \
+            check_mirror:
         check(db)
 
 
