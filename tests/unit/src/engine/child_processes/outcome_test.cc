@@ -42,7 +42,7 @@ TEST(OutcomeOf, FollowsItsTable) {
       {"nor is it retried", {75}, kInterrupted, {75}, {}, true},
   });
   for (const Row& row : rows) {
-    JobOptions options;
+    ProgramOptions options;
     options.retry_on = row.retry_on;
     options.reject_on = row.reject_on;
     EXPECT_EQ(outcome_of(row.end, options, row.stopping), row.outcome) << row.rule;
@@ -83,7 +83,7 @@ TEST(Attempts, FollowTheirTable) {
       {"so does a broken command", 5, true, {kBrokenWorker}, "stop"},
   });
   for (const Row& row : rows) {
-    JobOptions options;
+    ProgramOptions options;
     options.retries = row.retries;
     options.bad_records.dead_letter = row.dead_letter;
     Attempts attempts;
