@@ -235,7 +235,7 @@ def test_a_state_in_format_1_is_continued(root):
     saved = {row["key"]: row["value"] for row in map(json.loads, run("consume g.state --last-per-key -J"))}
     saved["job"] = re.sub(r"input-ids \S+\n", "", saved["job"])
     equal(saved, {"job": json.loads(rows.splitlines()[1])["value"].replace(
-                      "included t 0 1", "pending 0\nincluded t 0 3"),
+                      "included t 0 1", "pending 0\nincluded t 0 3").replace("results", "options -\nresults"),
                   "1769814000000 1": "62 0.3 0.1 0.2"})
 
 
