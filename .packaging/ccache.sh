@@ -15,7 +15,19 @@ export CCACHE_SLOPPINESS=pch_defines,time_macros
 
 # GCC recognizes a `#pragma once` file in a precompiled header by the checksum of its text. So such a
 # header is never found by its preprocessed text, which is the same after a change to a comment.
-case " $* " in *" -x c++-header "*) export CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled ;; esac
+case " $* " in
+*" -x c++-header "*)
+	export CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled
+	previous=
+	for word; do
+		[ "$previous" != -o ] || output=$word
+		[ "$previous" != -MF ] || dependencies=$word
+		previous=$word
+	done
+	# The last result would be part of the key, so a new clone would never get this one.
+	rm -f "$output"
+	;;
+esac
 
 # Clang's precompiled headers contain the paths of their clone. So they are cached for that clone
 # alone, and the files that use one depend on a checksum of its text instead.
@@ -34,11 +46,5 @@ case " $* " in
 esac
 unset CCACHE_BASEDIR CCACHE_IGNOREOPTIONS
 ccache "$@" || exit
-previous=
-for word; do
-	[ "$previous" != -o ] || output=$word
-	[ "$previous" != -MF ] || dependencies=$word
-	previous=$word
-done
 # The generated files in the build folder only list the headers.
 tr ' ' '\n' <"$dependencies" | grep '^/' | grep -v '/cmake_pch\.' | xargs cat | sha256sum >"$output.sum"

@@ -14,7 +14,6 @@ echo '#include "shape.h"' | tee cmake_pch.hxx >main.cc
 for comment in one two one; do
 	printf '#pragma once\n// %s\nstruct Shape {};\n' $comment >shape.h
 	touch -d '1 minute ago' ./*.h* ./*.cc # ccache does not trust files of the current second.
-	rm -f cmake_pch.hxx.gch # As in a new clone.
 	sh "$launcher" "$work" GNU "$CXX" -fpch-preprocess -x c++-header -include "$work/cmake_pch.hxx" \
 		-MD -MF pch.d -o cmake_pch.hxx.gch -c empty.cc
 	"$CXX" -Werror=invalid-pch -include cmake_pch.hxx -c main.cc
