@@ -125,6 +125,15 @@ def test_new_tables(db):
         check(db)
 
 
+def test_the_saved_id_of_an_sqlite_table(root):
+    """A later release would take the table for a recreated one if it gave it another id."""
+    db = Database(root)
+    for _ in range(2):
+        db.feed("t", '{"n":1}')
+        db.load("t")
+    equal(db.sql("select witness from spool_positions")[0].split(":")[2], "r3.0g")
+
+
 def test_file_is_named(root):
     for db in Database(root), Database(root, served=True):
         file = db.folder.resolve() / "shop.db"
