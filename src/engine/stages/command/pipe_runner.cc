@@ -19,6 +19,7 @@
 #include "engine/stages/command/pipe_feed.h"
 #include "engine/stages/command/reader_watch.h"
 #include "engine/stages/core/failure_hints.h"
+#include "engine/stages/core/result_partition.h"
 #include "engine/stages/core/result_transaction.h"
 #include "engine/stages/core/runner.h"
 #include "format/human_numbers.h"

@@ -13,6 +13,7 @@
 #include "engine/options/job_options.h"
 #include "engine/stages/core/record_copy.h"
 #include "engine/stages/core/result_builder.h"
+#include "engine/stages/core/result_partition.h"
 
 namespace spool {
 

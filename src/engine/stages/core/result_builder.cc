@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "engine/stages/core/dead_letter.h"
 #include "engine/stages/core/program_state.h"
+#include "engine/stages/core/result_partition.h"
 
 namespace spool {
 namespace {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/stages/core/record_copy.h"
+#include "engine/stages/core/result_partition.h"
 #include "engine/stages/core/result_routes.h"
 #include "engine/stages/core/result_warnings.h"
 #include "engine/stages/core/runner.h"

@@ -21,26 +21,10 @@
 #include <vector>
 
 #include "backend/producer.h"
+#include "engine/stages/core/program_output.h"
 #include "runtime/job_advice.h"
 
 namespace spool {
-
-/// A route: the target topic for the results of one input partition, and how to partition them.
-struct ResultRoute {
-  /// Says where a plain copy of an input record with a key would go.
-  enum class Copies : std::uint8_t {
-    kAreHashed,      ///< The partitioner chooses, as when the partition counts differ.
-    kKeepPartition,  ///< It keeps its partition number, if the target has that partition.
-    kPinned,         ///< It follows its partition, as do all results (--partitions keep).
-  };
-  TopicProducer* topic = nullptr;
-  Copies copies = Copies::kAreHashed;
-  /// The partitioner may place a result without a key. This is false in a replay, where such a
-  /// result follows its input (rule 5).
-  bool spreads = true;
-  /// The retention of the input topic, for results that keep their time. It is null in produce.
-  SourceRetention* source = nullptr;
-};
 
 /// Says how a result relates to its input.
 struct PartitioningFacts {
