@@ -20,7 +20,7 @@
 #include "engine/sinks/dry_run/printing_producer.h"
 #include "engine/sources/topics/read_range.h"
 #include "engine/sources/topics/topic_tail.h"
-#include "engine/stages/core/dead_letter.h"
+#include "engine/stages/failures/dead_letter.h"
 #include "format/jq/query_watch.h"
 #include "io/posix_fs.h"
 #include "reader/group_args.h"

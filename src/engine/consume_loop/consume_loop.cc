@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "engine/consume_loop/group_look.h"
-#include "engine/consume_loop/pipe_ending.h"
 #include "engine/options/field_notice.h"
+#include "engine/sinks/stdout/pipe_ending.h"
 #include "engine/sources/topics/read_range.h"
 
 namespace spool {

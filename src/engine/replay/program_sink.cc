@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/sources/topics/compacted_topics.h"
-#include "engine/stages/core/framed_targets.h"
+#include "engine/stages/guards/framed_targets.h"
 
 namespace spool {
 

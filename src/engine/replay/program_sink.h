@@ -3,8 +3,8 @@
 /// it calls the ProgramDriver, which runs the program and stores the results in the targets.
 
 #include "engine/replay/replay_dead_letters.h"
-#include "engine/stages/core/delimiter_guard.h"
 #include "engine/stages/core/program_text.h"
+#include "engine/stages/guards/delimiter_guard.h"
 #include "format/schema/copied_ids.h"
 
 namespace spool {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "engine/replay/replay_checkpoints.h"
-#include "engine/stages/core/dead_letter.h"
 #include "engine/stages/core/record_copy.h"
+#include "engine/stages/failures/dead_letter.h"
 #include "runtime/engine_context.h"
 
 namespace spool {

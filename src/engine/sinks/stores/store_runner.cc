@@ -14,8 +14,8 @@
 #include "engine/sinks/stores/store_sink.h"
 #include "engine/sinks/stores/store_starts.h"
 #include "engine/sinks/topic/runner_sink.h"
-#include "engine/stages/core/failure_hints.h"
-#include "engine/stages/core/result_transaction.h"
+#include "engine/stages/failures/failure_hints.h"
+#include "engine/stages/results/result_transaction.h"
 #include "record/record_checksum.h"
 
 namespace spool {

@@ -5,7 +5,7 @@
 
 #include "base/shell_words.h"
 #include "engine/databases/row_headers.h"
-#include "engine/stages/core/table_rules.h"
+#include "engine/stages/guards/table_rules.h"
 #include "format/jq/program_facts.h"
 #include "format/json_record.h"
 

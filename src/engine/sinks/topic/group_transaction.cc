@@ -11,9 +11,9 @@
 #include "base/check.h"
 #include "base/job_fault.h"
 #include "engine/sinks/dry_run/printing_producer.h"
-#include "engine/stages/core/dead_letter.h"
-#include "engine/stages/core/table_rules.h"
-#include "engine/stages/core/tombstone_guard.h"
+#include "engine/stages/failures/dead_letter.h"
+#include "engine/stages/guards/table_rules.h"
+#include "engine/stages/guards/tombstone_guard.h"
 #include "format/escapes.h"
 #include "store/internal_topics.h"
 

@@ -10,7 +10,7 @@
 #include <algorithm>
 
 #include "engine/sinks/topic/checkpointed_output.h"
-#include "engine/stages/core/dead_letter.h"
+#include "engine/stages/failures/dead_letter.h"
 
 namespace spool {
 

@@ -4,7 +4,7 @@
 #include <queue>
 
 #include "base/check.h"
-#include "engine/stages/core/table_rules.h"
+#include "engine/stages/guards/table_rules.h"
 #include "format/byte_scan.h"
 
 namespace spool {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "engine/child_processes/process.h"
-#include "engine/stages/core/result_builder.h"
+#include "engine/stages/results/result_builder.h"
 
 namespace spool {
 

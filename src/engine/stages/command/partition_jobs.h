@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "engine/child_processes/command.h"
-#include "engine/stages/core/job.h"
+#include "engine/stages/results/job.h"
 
 namespace spool {
 

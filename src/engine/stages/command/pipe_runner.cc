@@ -18,10 +18,10 @@
 #include "engine/stages/command/job_log.h"
 #include "engine/stages/command/pipe_feed.h"
 #include "engine/stages/command/reader_watch.h"
-#include "engine/stages/core/failure_hints.h"
-#include "engine/stages/core/result_partition.h"
-#include "engine/stages/core/result_transaction.h"
 #include "engine/stages/core/runner.h"
+#include "engine/stages/failures/failure_hints.h"
+#include "engine/stages/results/result_partition.h"
+#include "engine/stages/results/result_transaction.h"
 #include "format/human_numbers.h"
 
 namespace spool {

@@ -6,7 +6,7 @@
 #include <sys/inotify.h>
 
 #include "base/clock.h"
-#include "engine/stages/core/failure_hints.h"
+#include "engine/stages/failures/failure_hints.h"
 #include "runtime/stdout_backlog.h"
 
 namespace spool {

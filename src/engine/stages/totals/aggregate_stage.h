@@ -5,7 +5,7 @@
 ///
 /// A run without input reads only the saved job, unless that has changed or has totals pending.
 
-#include "engine/stages/core/result_transaction.h"
+#include "engine/stages/results/result_transaction.h"
 
 namespace spool {
 

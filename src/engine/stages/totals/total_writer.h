@@ -1,8 +1,8 @@
 #pragma once
 /// Adds the totals of a stage to its transaction, as records of the target.
 
-#include "engine/stages/core/result_fields.h"
-#include "engine/stages/core/result_transaction.h"
+#include "engine/stages/results/result_fields.h"
+#include "engine/stages/results/result_transaction.h"
 #include "engine/stages/totals/aggregator.h"
 
 namespace spool {

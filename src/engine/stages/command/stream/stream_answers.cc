@@ -4,7 +4,7 @@
 
 #include "base/json_splitter.h"
 #include "engine/stages/command/command_output.h"
-#include "engine/stages/core/failure_hints.h"
+#include "engine/stages/failures/failure_hints.h"
 
 namespace spool {
 namespace {

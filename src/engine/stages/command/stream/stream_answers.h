@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "engine/stages/command/stream/stream_run.h"
-#include "engine/stages/core/result_transaction.h"
+#include "engine/stages/results/result_transaction.h"
 
 namespace spool {
 

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "engine/stages/core/failure_hints.h"
+#include "engine/stages/failures/failure_hints.h"
 #include "runtime/write_all.h"
 
 namespace spool {

@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "engine/stages/core/failure_hints.h"
 #include "engine/stages/core/program_state.h"
-#include "engine/stages/core/table_rules.h"
+#include "engine/stages/failures/failure_hints.h"
+#include "engine/stages/guards/table_rules.h"
 
 namespace spool {
 namespace {

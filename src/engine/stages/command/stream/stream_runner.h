@@ -25,8 +25,8 @@
 #include "engine/stages/command/stream/stream_run.h"
 #include "engine/stages/command/stream/stream_run_limit.h"
 #include "engine/stages/command/stream/stream_scheduler.h"
-#include "engine/stages/core/result_transaction.h"
 #include "engine/stages/core/runner.h"
+#include "engine/stages/results/result_transaction.h"
 
 namespace spool {
 

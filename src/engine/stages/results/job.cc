@@ -1,4 +1,4 @@
-#include "engine/stages/core/job.h"
+#include "engine/stages/results/job.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "engine/stages/core/table_rules.h"
+#include "engine/stages/guards/table_rules.h"
 
 #include <algorithm>
 

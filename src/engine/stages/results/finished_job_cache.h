@@ -17,8 +17,8 @@
 
 #include "backend/backend.h"
 #include "engine/sources/topics/sink.h"
-#include "engine/stages/core/finished_job_file.h"
-#include "engine/stages/core/job.h"
+#include "engine/stages/results/finished_job_file.h"
+#include "engine/stages/results/job.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "engine/stages/core/failure_streak.h"
+#include "engine/stages/failures/failure_streak.h"
 
 #include <gtest/gtest.h>
 

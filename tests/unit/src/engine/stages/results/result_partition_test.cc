@@ -1,6 +1,6 @@
 /// Whether a program's result stays in its input's partition, or is left to the partitioner.
 
-#include "engine/stages/core/result_partition.h"
+#include "engine/stages/results/result_partition.h"
 
 #include <array>
 

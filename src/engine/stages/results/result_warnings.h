@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/stages/core/result_partition.h"
 #include "engine/stages/core/runner.h"
+#include "engine/stages/results/result_partition.h"
 
 namespace spool {
 

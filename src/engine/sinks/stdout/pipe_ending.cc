@@ -1,4 +1,4 @@
-#include "engine/consume_loop/pipe_ending.h"
+#include "engine/sinks/stdout/pipe_ending.h"
 
 #include <algorithm>
 #include <unistd.h>

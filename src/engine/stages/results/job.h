@@ -12,8 +12,8 @@
 #include "engine/child_processes/outcome.h"
 #include "engine/options/job_options.h"
 #include "engine/stages/core/record_copy.h"
-#include "engine/stages/core/result_builder.h"
-#include "engine/stages/core/result_partition.h"
+#include "engine/stages/results/result_builder.h"
+#include "engine/stages/results/result_partition.h"
 
 namespace spool {
 

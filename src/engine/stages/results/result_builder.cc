@@ -1,13 +1,13 @@
-#include "engine/stages/core/result_builder.h"
+#include "engine/stages/results/result_builder.h"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "engine/stages/core/dead_letter.h"
 #include "engine/stages/core/program_state.h"
-#include "engine/stages/core/result_partition.h"
+#include "engine/stages/failures/dead_letter.h"
+#include "engine/stages/results/result_partition.h"
 
 namespace spool {
 namespace {

@@ -11,11 +11,11 @@
 
 #include "base/long_wait.h"
 #include "engine/child_processes/outcome.h"
-#include "engine/stages/core/dead_letter.h"
-#include "engine/stages/core/failure_streak.h"
 #include "engine/stages/core/record_copy.h"
-#include "engine/stages/core/result_builder.h"
 #include "engine/stages/core/runner.h"
+#include "engine/stages/failures/dead_letter.h"
+#include "engine/stages/failures/failure_streak.h"
+#include "engine/stages/results/result_builder.h"
 #include "runtime/commit_policy.h"
 
 namespace spool {

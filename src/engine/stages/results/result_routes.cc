@@ -1,4 +1,4 @@
-#include "engine/stages/core/result_routes.h"
+#include "engine/stages/results/result_routes.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "engine/stages/core/finished_job_file.h"
+#include "engine/stages/results/finished_job_file.h"
 
 #include <algorithm>
 #include <set>

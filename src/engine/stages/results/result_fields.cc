@@ -1,4 +1,4 @@
-#include "engine/stages/core/result_fields.h"
+#include "engine/stages/results/result_fields.h"
 
 namespace spool {
 

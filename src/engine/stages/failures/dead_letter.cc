@@ -1,4 +1,4 @@
-#include "engine/stages/core/dead_letter.h"
+#include "engine/stages/failures/dead_letter.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "engine/stages/core/tombstone_guard.h"
+#include "engine/stages/guards/tombstone_guard.h"
 
 #include <fmt/format.h>
 

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "engine/stages/core/record_copy.h"
-#include "engine/stages/core/result_partition.h"
-#include "engine/stages/core/result_routes.h"
-#include "engine/stages/core/result_warnings.h"
 #include "engine/stages/core/runner.h"
-#include "engine/stages/core/tombstone_guard.h"
+#include "engine/stages/guards/tombstone_guard.h"
+#include "engine/stages/results/result_partition.h"
+#include "engine/stages/results/result_routes.h"
+#include "engine/stages/results/result_warnings.h"
 #include "format/byte_scan.h"
 
 namespace spool {

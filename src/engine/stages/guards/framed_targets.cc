@@ -1,4 +1,4 @@
-#include "engine/stages/core/framed_targets.h"
+#include "engine/stages/guards/framed_targets.h"
 
 #include <algorithm>
 #include <list>

@@ -1,4 +1,4 @@
-#include "engine/stages/core/result_transaction.h"
+#include "engine/stages/results/result_transaction.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "engine/stages/core/failure_hints.h"
-#include "engine/stages/core/finished_job_cache.h"
+#include "engine/stages/failures/failure_hints.h"
+#include "engine/stages/results/finished_job_cache.h"
 
 namespace spool {
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/stages/core/failure_hints.h"
+#include "engine/stages/failures/failure_hints.h"
 
 #include <algorithm>
 

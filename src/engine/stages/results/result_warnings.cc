@@ -1,4 +1,4 @@
-#include "engine/stages/core/result_warnings.h"
+#include "engine/stages/results/result_warnings.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "engine/stages/core/external_offsets.h"
+#include "engine/stages/command/external_offsets.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 #include "base/text_file.h"
 #include "engine/child_processes/shell_command.h"
 #include "engine/sources/topics/offsets_file.h"
-#include "engine/stages/core/failure_hints.h"
+#include "engine/stages/failures/failure_hints.h"
 #include "format/escapes.h"
 #include "format/values.h"
 #include "runtime/engine_context.h"

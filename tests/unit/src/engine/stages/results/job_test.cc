@@ -1,6 +1,6 @@
 /// How a failed batch is retried and halved until its bad records are alone.
 
-#include "engine/stages/core/job.h"
+#include "engine/stages/results/job.h"
 
 #include <array>
 #include <string>

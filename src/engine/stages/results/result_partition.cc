@@ -1,4 +1,4 @@
-#include "engine/stages/core/result_partition.h"
+#include "engine/stages/results/result_partition.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,8 +1,8 @@
-#include "engine/stages/core/delimiter_guard.h"
+#include "engine/stages/guards/delimiter_guard.h"
 
 #include <algorithm>
 
-#include "engine/stages/core/failure_hints.h"
+#include "engine/stages/failures/failure_hints.h"
 #include "format/json_check.h"
 
 namespace spool {
