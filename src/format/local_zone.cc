@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "base/shell_words.h"
 #include "base/time_text.h"
 #include "base/units.h"
 #include "format/escapes.h"
@@ -62,10 +63,14 @@ std::filesystem::path zone_file(std::string_view name) {
          name;
 }
 
+bool means_utc(std::string_view name) {
+  return name.empty() ||
+         lists_zone_word(" UTC utc GMT Etc/UTC Etc/GMT UTC0 GMT0 UTC+0 GMT+0 ", name);
+}
+
 /// Whether it means UTC anyway, or is a rule with an offset, such as EST5 or <+03>-3.
 bool needs_no_zone_file(std::string_view name) {
-  if (name.empty() || lists_zone_word(" UTC utc GMT Etc/UTC Etc/GMT /etc/localtime ", name))
-    return true;
+  if (means_utc(name) || name == "/etc/localtime") return true;
   auto end = std::ranges::find_if_not(name, is_letter);
   if (end - name.begin() < 3) return name.starts_with('<');
   if (end != name.end() && (*end == '+' || *end == '-')) ++end;
@@ -119,11 +124,21 @@ std::string local_zone_name() {
   return name.empty() || name == "Etc/UTC" ? "UTC" : name;
 }
 
+bool is_same_zone(std::string_view name, std::string_view other) {
+  std::error_code ignored;
+  return name == other || (means_utc(name) && means_utc(other)) ||
+         std::filesystem::equivalent(zone_file(name), zone_file(other), ignored);
+}
+
+std::string saved_zone_hint(std::string_view saved) {
+  return fmt::format("unset TZ, or set TZ={}", shell_word(saved));
+}
+
 void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter) {
   const char* const given = std::getenv("TZ");
   if (given == nullptr && saved.name) add_zone_variable(*saved.name);
   if (given == nullptr || saved.name == given) return;
-  if (saved.name && saved.has_read_local)
+  if (saved.name && saved.has_read_local && !is_same_zone(*saved.name, given))
     reporter.warning(
         fmt::format("the job with '{}' has read local times with TZ={}, and now uses TZ={}", job,
                     in_quotes(*saved.name), in_quotes(given)),
@@ -189,10 +204,7 @@ std::optional<TimestampMs> LocalZoneNames::apply(std::string_view name, Timestam
     name_ = name;
     minute_ = minute;
     shift_ms_ = is_region ? std::nullopt : shift_for_abbreviation(name, time);
-    if (std::error_code ignored;
-        is_region &&
-        std::filesystem::equivalent(zone_file(name), zone_file(zone_setting()), ignored))
-      shift_ms_ = 0;
+    if (is_region && is_same_zone(name, zone_setting())) shift_ms_ = 0;
   }
   return shift_ms_ ? std::optional(TimestampMs(time.value() + *shift_ms_)) : std::nullopt;
 }

@@ -16,6 +16,12 @@ namespace spool {
 /// Returns a value of TZ that means the local zone, for a job to save.
 [[nodiscard]] std::string local_zone_name();
 
+/// Returns whether two values of TZ are names of one zone, as UTC0 and GMT are, or Asia/Calcutta
+/// and Asia/Kolkata.
+[[nodiscard]] bool is_same_zone(std::string_view name, std::string_view other);
+/// Returns the hint for a job that is refused because TZ differs from its saved zone.
+[[nodiscard]] std::string saved_zone_hint(std::string_view saved);
+
 /// Before a job with the resume file `job` reads times. Without TZ, the process takes the saved
 /// zone. Otherwise TZ replaces that.
 void keep_job_zone(JobZone& saved, const std::string& job, const Reporter& reporter);

@@ -14,6 +14,7 @@ import time
 from collections import defaultdict
 from decimal import Decimal
 from pathlib import Path
+from unittest import mock
 
 import search_path  # noqa: F401
 from databases import Database, on_both, on_postgres
@@ -161,6 +162,19 @@ def test_days_and_times_get_their_own_types(db):
     db.load("t", "--window 1mo --timestamp-from .at --min .at,.n")
     equal(db.sql("select pg_typeof(period), period, pg_typeof(at_min), pg_typeof(n_min) from t"),
           ["date|2026-03-01|timestamp with time zone|numeric"])
+
+
+def test_a_report_goes_on_under_another_name_of_its_zone(root):
+    db = Database(root)
+    targets = [db.job("t"), "consume t -g topic --to days", "consume t -g files --to-file out/%F"]
+    jobs = [f"{job} --window 1d" for job in targets[:2]] + targets[2:]
+    for zone in "GMT", "UTC0", "Etc/UTC", "Asia/Tokyo":
+        db("produce t --timestamp 2026-03-01T20:00:00Z", text="{}\n")
+        for job in jobs:
+            with mock.patch.dict(os.environ, TZ=zone):
+                db(job, 4 if zone == "Asia/Tokyo" else 0)
+            assert "warning" not in db.said and ("set TZ=" in db.said) == (zone == "Asia/Tokyo"), db.said
+    equal(db.sql("select * from t"), ["2026-03-01|3"])
 
 
 def test_a_state_in_format_1_is_continued(root):

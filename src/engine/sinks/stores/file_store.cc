@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 #include <zstd.h>
 
-#include "base/shell_words.h"
 #include "engine/shaping/event_times.h"
 #include "engine/sinks/dry_run/dry_run.h"
 #include "engine/sinks/stores/file_folder.h"
@@ -134,12 +133,11 @@ class FileStore final : public RecordStore {
     return check_zone();
   }
   Result<void> check_zone() {
-    if (!has_saved_zone() || saved().zone == zone_) return {};
+    if (!has_saved_zone() || is_same_zone(saved().zone, zone_)) return {};
     return fail(Errc::kExists,
                 fmt::format("the files of {} are named in the time zone {}, not {}", name,
                             saved().zone, zone_),
-                {fmt::format("unset TZ, or set TZ={}", shell_word(saved().zone)),
-                 "for another zone, use another path"});
+                {saved_zone_hint(saved().zone), "for another zone, use another path"});
   }
 
   Result<void> move_positions(PositionMoves moves, bool has_items) {

@@ -167,8 +167,9 @@ Result<bool> TableTotals::continue_job(const SavedJob& saved, const SavedJob& jo
                                        bool is_reset) const {
   const JobChanges changes = compare_jobs(saved, job);
   if (changes.refusal)
-    return fail(saved.setting("group") == job.setting("group") ? misfit(*changes.refusal)
-                                                               : foreign(*changes.refusal));
+    return fail(saved.setting("group") == job.setting("group")
+                    ? misfit(*changes.refusal, changes.way_on)
+                    : foreign(*changes.refusal));
   for (const SqlColumn& column : table_.columns) {
     const std::string name = fmt::format("{:?}:", column.name);
     if (!table_.grows && saved.setting("columns").contains(name) &&

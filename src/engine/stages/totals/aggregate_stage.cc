@@ -330,7 +330,7 @@ Result<void> StoringAggregator::continue_job(const SavedJob& saved) {
   if (changes.refusal && options_.gives_totals() && saved.setting("results") == "totals" &&
       saved.setting("to") != job_.setting("to"))
     return fail(needs_new_job(*changes.refusal, {}));
-  if (changes.refusal) return fail(misfit(*changes.refusal));
+  if (changes.refusal) return fail(misfit(*changes.refusal, changes.way_on));
   for (const ConsumedPartition& p : partitions_) {
     const auto next = saved.included.find(p.at());
     if (!group_.name || next == saved.included.end() || output_.position(p.id) >= next->second)

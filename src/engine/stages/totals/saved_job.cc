@@ -24,6 +24,7 @@ constexpr const char* kStateArguments = "state-arg";
 /// it.
 constexpr const char* kOtherOptions = "options";
 constexpr std::string_view kNoOptions = "-";
+constexpr const char* kZoneSetting = "zone";
 
 enum class OnChange : std::uint8_t {
   kRefuse,
@@ -52,7 +53,7 @@ constexpr auto kJobSettings = std::to_array<JobSetting>({
     {"by-each", "totals for each element of --by", OnChange::kRefuseUnlessDefault},
     {"window", "--window", OnChange::kRefuse},
     {"within", "--within", OnChange::kRefuse},
-    {"zone", "time zone", OnChange::kRefuse},
+    {kZoneSetting, "time zone", OnChange::kRefuse},
     {"timestamp-from", "--timestamp-from", OnChange::kRefuseUnlessDefault},
     {"keys-only", "a --jq that only tests", OnChange::kRefuseIfRemoved},
     {"stats", "--stats", OnChange::kEditUnlessDefault},
@@ -192,7 +193,7 @@ SavedJob SavedJob::of_command(const ConsumeOptions& options, const RecordFilter&
        {"window",
         job.window_months > 0 ? fmt::format("{}mo", job.window_months) : length(job.window_ms)},
        {"within", length(job.within_ms)},
-       {"zone", job.window_ms > 0 ? local_zone_name() : ""},
+       {kZoneSetting, job.window_ms > 0 ? local_zone_name() : ""},
        {"timestamp-from", tokens(job.times.timestamp_from)},
        {"keys-only", keeps_only_keys(job) ? "$state == null" : ""},
        {job.gives_rows ? "measured" : "stats", joined(true, measured, "\t")},
@@ -259,6 +260,10 @@ JobChanges compare_jobs(const SavedJob& saved, const SavedJob& command) {
     const std::string_view now = command.setting(setting.name);
     const bool is_newer = setting.name == kStateArguments || setting.name == kOtherOptions;
     if (old == now || (is_newer && old.empty())) continue;
+    if (setting.name == kZoneSetting && !old.empty() && !now.empty()) {
+      if (is_same_zone(old, now)) continue;
+      return {.refusal = describe_change(setting, old, now), .way_on = saved_zone_hint(old)};
+    }
     OnChange rule = setting.on_change;
     const bool takes_default =
         rule == OnChange::kEditUnlessDefault || rule == OnChange::kRefuseUnlessDefault;

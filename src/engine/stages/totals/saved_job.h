@@ -36,6 +36,7 @@ struct SavedJob {
 /// the words "the state".
 struct JobChanges {
   std::optional<std::string> refusal = {};
+  std::string way_on = {};  ///< This hint avoids the refusal without a rebuild, if it is not empty.
   std::optional<std::string> edit = {};  ///< This is refused until a reset accepts it.
   std::optional<std::string> warning = {};
   bool reshapes_totals = false;  ///< All kept totals must be stored again.
