@@ -199,8 +199,10 @@ class RebuildPlanner {
         doubt(fmt::format("input '{}' has lost records that group '{}' {} read", stage.input,
                           stage.name(), first ? "has" : "may have"));
     }
-    // Only a compacted target without a state has no use for the older records of a key.
-    bool keeps_history = stage.note.state || !stage.note.store.empty();
+    // Only a compacted topic or a table with keys, without a state, has no use for the older
+    // records of a key.
+    bool keeps_history =
+        stage.note.state || (!stage.note.store.empty() && !stage.note.has_keyed_store);
     for (const std::string& target : stage.written) {
       TRY_ASSIGN(const bool has_rows, is_compacted(target));
       if (target != stage.note.dead_letter && !has_rows) keeps_history = true;

@@ -135,8 +135,12 @@ Result<void> StoreStarts::assigned(const std::vector<ConsumedPartition*>& partit
   if (mark_.empty()) {
     mark_ = fmt::format("{:016x}", record_checksum(std::nullopt, store_.name));
     const std::string label = (sink_.options.group.to_table ? "table " : "file ") + store_.name;
+    // The keys of totals are not those of their records.
+    const CommitNote note{
+        .store = label,
+        .has_keyed_store = sink_.has_keyed_target && !sink_.options.group.aggregate};
     const std::lock_guard guard(mutex_);
-    word_ = fmt::format("{}{} {}", kStoreWord, mark_, CommitNote{.store = label}.text());
+    word_ = fmt::format("{}{} {}", kStoreWord, mark_, note.text());
   }
   TRY_ASSIGN(const auto topics, sink_.subscription.topics_with_configs());
   std::vector<Plan> plans;
