@@ -39,11 +39,19 @@ Result<void> Database::copy(const std::string& /*target*/, std::span<const std::
   return fail(Errc::kUnsupported, "the database has no COPY");
 }
 
+static std::string sql_quoted(std::string_view text, char quote) {
+  std::string out(1, quote);
+  for (const char c : text)
+    out.append(c == quote ? 2 : 1, c);
+  return out + quote;
+}
+
 std::string sql_name(std::string_view name) {
-  std::string out = "\"";
-  for (const char c : name)
-    out.append(c == '"' ? 2 : 1, c);
-  return out + '"';
+  return sql_quoted(name, '"');
+}
+
+std::string sql_string(std::string_view text) {
+  return sql_quoted(text, '\'');
 }
 
 std::string folded_name(std::string name) {

@@ -121,7 +121,9 @@ class Database {
 
 /// Returns `name` as an SQL identifier.
 [[nodiscard]] std::string sql_name(std::string_view name);
-/// Returns it in lower case. Fields whose names differ only in case share a column.
+/// Returns `text` as an SQL string, for a hint.
+[[nodiscard]] std::string sql_string(std::string_view text);
+/// Returns a name in lower case. Fields whose names differ only in case share a column.
 [[nodiscard]] std::string folded_name(std::string name);
 /// Creates a table of spool's own with that statement, outside a transaction. It does nothing if
 /// the table exists, so only the first run needs the right to create it.

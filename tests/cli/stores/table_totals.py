@@ -164,6 +164,32 @@ def test_days_and_times_get_their_own_types(db):
           ["date|2026-03-01|timestamp with time zone|numeric"])
 
 
+@on_both
+def test_the_first_hints_keep_the_totals_of_a_renamed_or_dropped_table(db):
+    def count(table, status=0):
+        db(f"consume t -g report --by .k --sum .n --to-table {table} --db {db.db}", status)
+
+    def totals():
+        return db.sql("select k, cast(n_sum as integer) from renamed order by k")
+
+    db.feed("t", '{"k":"a","n":1}', '{"k":"b","n":2}')
+    count("first")
+    db("topics trim t -o 2 -y")
+    db.feed("t", '{"k":"a","n":4}')
+    db.sql("alter table first rename to renamed")
+    count("renamed", 4)
+    db.sql(re.search("in SQL, run: (.*)", db.said)[1])
+    db.follow_hint()
+    count("renamed")
+    equal(totals(), ["a|5", "b|2"])
+    db.sql("drop table renamed")
+    db.feed("t", '{"k":"a","n":8}')
+    count("renamed", 3)
+    db.follow_hint()
+    count("renamed")
+    equal(totals(), ["a|13", "b|2"])
+
+
 def test_a_report_goes_on_under_another_name_of_its_zone(root):
     db = Database(root)
     targets = [db.job("t"), "consume t -g topic --to days", "consume t -g files --to-file out/%F"]

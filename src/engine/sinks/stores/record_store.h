@@ -82,6 +82,9 @@ class RecordStore {
   [[nodiscard]] virtual Result<void> notice_if_empty(bool forgets) = 0;
   /// Gives the positions and the state of the deleted group `original` to this job, which has none.
   [[nodiscard]] virtual Result<void> take_over(const std::string& /*original*/) { return {}; }
+  /// Returns how to give this target the positions and the state that it had under a `former` name,
+  /// or an empty string if it cannot have been renamed.
+  [[nodiscard]] virtual std::string renamed_hint(std::string_view /*former*/) const { return {}; }
   /// Fails if the target has been recreated since the job's positions were saved, and is empty.
   [[nodiscard]] virtual Result<void> check_not_recreated() { return {}; }
 

@@ -19,6 +19,9 @@
 namespace spool {
 namespace {
 
+/// CommitNote::store has this before a table's name.
+constexpr std::string_view kTableLabel = "table ";
+
 Offset witnessed_offset(const StorePosition& position) {
   std::string_view text = position.witness;
   std::int64_t offset = 0;
@@ -134,7 +137,8 @@ Result<bool> StoreStarts::has_marks() {
 Result<void> StoreStarts::assigned(const std::vector<ConsumedPartition*>& partitions) {
   if (mark_.empty()) {
     mark_ = fmt::format("{:016x}", record_checksum(std::nullopt, store_.name));
-    const std::string label = (sink_.options.group.to_table ? "table " : "file ") + store_.name;
+    const std::string label =
+        fmt::format("{}{}", sink_.options.group.to_table ? kTableLabel : "file ", store_.name);
     // The keys of totals are not those of their records.
     const CommitNote note{
         .store = label,
@@ -290,8 +294,11 @@ Result<StoreStarts::Plan> StoreStarts::plan(ConsumedPartition& p, const TopicInf
       return fail(Errc::kConflict, what,
                   {own_group, "to move the group here, after the records that are there, run: " +
                                   reset_to_saved(p.at().topic)});
+    const std::string renamed =
+        other.starts_with(kTableLabel) ? store_.renamed_hint(other.substr(kTableLabel.size())) : "";
     return fail(Errc::kConflict, what,
-                {own_group, "to move the group here, with all records, run: " + from_start, rest});
+                {renamed, renamed.empty() ? "" : accept_hint("after that", group_), own_group,
+                 "to move the group here, with all records, run: " + from_start, rest});
   }
   if (out.is_marked && out.saved == nullptr)
     return fail(Errc::kConflict,

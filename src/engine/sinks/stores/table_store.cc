@@ -69,6 +69,15 @@ class TableStore final : public RecordStore {
       return commit();
     });
   }
+  std::string renamed_hint(std::string_view former) const override {
+    if (!table_.exists) return {};
+    const auto update = [&](std::string_view own_table) {
+      return fmt::format("update {} set target = {} where target = {}", own_table, sql_string(name),
+                         sql_string(former));
+    };
+    return "if you have renamed the table, in SQL, run: " + update("spool_positions") +
+           (totals_ ? "; " + update("spool_state") : "");
+  }
   Result<void> check_not_recreated() override {
     return guarded([&]() -> Result<void> {
       TRY_ASSIGN(const auto facts,
@@ -358,9 +367,10 @@ class TableStore final : public RecordStore {
                   {accept_hint("to go on without them", group), rebuild_hint(group)});
     return fail(
         Errc::kNotFound, text,
-        {"to load again those that the input still has, run: " +
-         spool_command(fmt::format("reset-offsets -g {} --all-topics --to-earliest --execute",
-                                   shell_word(group)))});
+        {has_totals ? accept_hint("to write it again from the saved totals", group) : "",
+         "to load again those that the input still has, run: " +
+             spool_command(fmt::format("reset-offsets -g {} --all-topics --to-earliest --execute",
+                                       shell_word(group)))});
   }
 
   SinkContext& context_;
