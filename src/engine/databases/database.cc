@@ -25,6 +25,13 @@ SqlColumn::Type described_type(std::string_view name) {
   return name == "untyped" ? kUntyped : kOther;
 }
 
+std::string sql_quoted(std::string_view text, char quote) {
+  std::string out(1, quote);
+  for (const char c : text)
+    out.append(c == quote ? 2 : 1, c);
+  return out + quote;
+}
+
 }  // namespace
 
 Result<Database::Rows> Database::query(const std::string& sql,
@@ -37,13 +44,6 @@ Result<void> Database::copy(const std::string& /*target*/, std::span<const std::
                             std::span<const TableRow> /*rows*/,
                             std::span<const std::size_t> /*items*/, bool /*presumes_new*/) {
   return fail(Errc::kUnsupported, "the database has no COPY");
-}
-
-static std::string sql_quoted(std::string_view text, char quote) {
-  std::string out(1, quote);
-  for (const char c : text)
-    out.append(c == quote ? 2 : 1, c);
-  return out + quote;
 }
 
 std::string sql_name(std::string_view name) {
