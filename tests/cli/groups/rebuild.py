@@ -87,13 +87,13 @@ def test_a_compacted_input_is_a_doubt_only_for_a_history(root):
     run = StageShell(root)
     run("topics create users -c cleanup.policy=compact")
     run("produce users --key-from .id", text='{"id":1,"n":1}\n{"id":1,"n":2}\n')
-    jobs = {"mirror": "", "history": "--where '$value != null'", "sums": "--by .id --sum .n"}
+    jobs = {"mirror": "", "history": "--where '$value != null'", "once": "--unique .n"}
     run.sql("create table history (id, n)")
     for name, options in jobs.items():
         run(f"consume users -g {name} --to-table {name} --db shop.db {options}")
-    for name in "history", "sums":
+    for name in "history", "once":
         doubted(run, name, "input 'users' is compacted")
-    assert "spool.keyed=1" in "".join(run("consume __consumer_offsets"))
+    assert run("consume __consumer_offsets --grep 'mirror%22 spool.keyed=1' -F %o")
     run.rebuild("mirror")
     mirror = "consume users -g mirror --to-table mirror --db shop.db"
     run.refused(mirror, "still holds old results")
