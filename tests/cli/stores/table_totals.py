@@ -176,6 +176,9 @@ def test_the_first_hints_keep_the_totals_of_a_renamed_or_dropped_table(db):
     count("first")
     db("topics trim t -o 2 -y")
     db.feed("t", '{"k":"a","n":4}')
+    db.sql("create table second (k text primary key); insert into second values ('a')")
+    count("second", 4)
+    assert "renamed" not in db.said, db.said
     db.sql("alter table first rename to renamed")
     count("renamed", 4)
     db.sql(re.search("in SQL, run: (.*)", db.said)[1])

@@ -70,7 +70,8 @@ class TableStore final : public RecordStore {
     });
   }
   std::string renamed_hint(std::string_view former) const override {
-    if (!table_.exists) return {};
+    const auto found = db_->describe(std::string(former));
+    if (!found || found->has_value() || looks_empty().value_or(true)) return {};
     const auto update = [&](std::string_view own_table) {
       return fmt::format("update {} set target = {} where target = {}", own_table, sql_string(name),
                          sql_string(former));
@@ -255,7 +256,7 @@ class TableStore final : public RecordStore {
     return {};
   }
   Result<bool> is_empty() { return table_.hides_rows ? false : looks_empty(); }
-  Result<bool> looks_empty() {
+  Result<bool> looks_empty() const {
     if (!table_.exists) return true;
     TRY_ASSIGN(const auto rows, db_->query(fmt::format("select 1 from {} limit 1", name)));
     return rows.empty();
