@@ -120,6 +120,15 @@ Result<void> PositionsTable::remember(PositionMoves moves, RowHistory history) {
   return {};
 }
 
+Result<bool> PositionsTable::was_named(std::string_view former) const {
+  if (!target_.exists) return false;
+  TRY_ASSIGN(const auto rows, db_.query("select witness from spool_positions where target = $1",
+                                        {{std::string(former)}}));
+  return std::ranges::any_of(rows, [&](const auto& row) {
+    return split_witness(row[0]).second == saved_table_id(target_);
+  });
+}
+
 Result<void> PositionsTable::rename(const std::string& from, const std::string& to) {
   TRY(db_.query("update spool_positions set job = $1 where job = $2 and target = $3",
                 {{to}, {from}, {target_.name}}));

@@ -32,6 +32,8 @@ class PositionsTable {
   [[nodiscard]] Result<void> move(PositionMoves moves);
   /// Adds `history` to the positions that have moved.
   [[nodiscard]] Result<void> remember(PositionMoves moves, RowHistory history);
+  /// Returns whether the positions under another name have the id of this table.
+  [[nodiscard]] Result<bool> was_named(std::string_view former) const;
   /// Gives the positions of one job to another, which has none.
   [[nodiscard]] Result<void> rename(const std::string& from, const std::string& to);
   /// For a target without rows: clears the history of all jobs, or deletes their whole `positions`.

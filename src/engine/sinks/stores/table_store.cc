@@ -70,8 +70,7 @@ class TableStore final : public RecordStore {
     });
   }
   std::string renamed_hint(std::string_view former) const override {
-    const auto found = db_->describe(std::string(former));
-    if (!found || found->has_value() || looks_empty().value_or(true)) return {};
+    if (!positions_.was_named(former).value_or(false)) return {};
     const auto update = [&](std::string_view own_table) {
       return fmt::format("update {} set target = {} where target = {}", own_table, sql_string(name),
                          sql_string(former));
@@ -256,7 +255,7 @@ class TableStore final : public RecordStore {
     return {};
   }
   Result<bool> is_empty() { return table_.hides_rows ? false : looks_empty(); }
-  Result<bool> looks_empty() const {
+  Result<bool> looks_empty() {
     if (!table_.exists) return true;
     TRY_ASSIGN(const auto rows, db_->query(fmt::format("select 1 from {} limit 1", name)));
     return rows.empty();
