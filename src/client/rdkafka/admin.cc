@@ -461,6 +461,9 @@ Result<void> Admin::fetch_offsets(const Names& groups,
     auto done = pipeline<GroupRecord>(groups, window, out, request, read);
     // librdkafka would keep asking the coordinator that it has cached.
     if (!done && done.error().code == Errc::kUnreachable) offsets_client_.reset();
+    // For an unknown group, Apache Kafka lists no offsets, but other brokers answer with an error.
+    for (auto& [group, record] : out)
+      if (!record && record.error().code == Errc::kNotFound) record = GroupRecord();
     return done;
   });
 }
