@@ -68,6 +68,7 @@ class Generator:
         self.partitions = {}
         self.groups = []
         self.has_jobs = False  # whether a group may belong to a program or a stage
+        self.has_library = False  # whether the library may have committed in a group of the commands
         self.records = 0
 
     def pick(self, *choices):
@@ -202,6 +203,8 @@ class Generator:
                                    "--reset error" if single else ""))
         flags, output = self.record_format(single)
         delivery = self.pick("print", "print", "print", "exec", "ack", "to" if "-g" in store else "exec")
+        if delivery == "to" and self.has_library:  # Only the command's commits say that it had no target.
+            delivery = "exec"
         handler = self.maybe(0.4 * single, "--exec 'grep -v \"[37]$\"'") or self.pick("--exec cat",
                                                                                     "--exec cat --batch 3")
         self.has_jobs |= "-g" in store and delivery in ("exec", "to")
@@ -223,6 +226,7 @@ class Generator:
         topic, group = self.topic(), self.pick("$G", "$G", "$H")
         if self.has_jobs:  # The command would refuse their groups, and the library would not.
             group = "${P}library"
+        self.has_library |= not self.has_jobs
         self.groups.append(group)
         yield Step(f"$LIBRARY consume {topic} -p {self.partition(topic)} -g {group} --reset "
                    f"{self.pick('earliest', 'latest')} -F '%o %v\\n'", offsets=f"spool groups export {group}")
