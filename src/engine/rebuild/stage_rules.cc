@@ -106,6 +106,7 @@ class RunRules {
     // `replay --groups` has copied this commit from another cluster.
     if (has_other_id(mark.inputs, input, mark_.inputs.at(input))) return {};
     TRY(check_unchanged(input, CommitNote::parse(metadata), mark));
+    TRY(check_former_targets(input));
     return is_copied(mark, group_) ? check_twins(input, true) : Result<void>();
   }
 
@@ -218,23 +219,79 @@ class RunRules {
             {"to replace a program, keep its group, and use reset-offsets --rebuild"});
   }
 
-  /// The history has the commits that a deletion has removed.
-  Result<void> check_deleted(const std::string& input) {
+  /// Returns the moves in the group's history, newest first. They hold its earlier commits.
+  std::vector<Move> recent_moves() const {
     const auto file = admin_.undo_file(group_);
     if (!file) return {};
-    const auto history = MoveHistory(*file).read().value_or(MoveHistory::Contents());
-    for (const Move& move : history.moves | std::views::reverse) {
-      GroupRecord deleted;
-      OffsetsAfter starts;
-      for (const auto& [at, entry] : move.before) {
-        if (at.topic != input || !run_.partitions.contains(at)) continue;
-        starts[at] = std::nullopt;
-        if (!entry.offset || has_other_id(mark_.inputs, input, StageMark::short_id(entry.topic_id)))
+    auto moves = MoveHistory(*file).read().value_or(MoveHistory::Contents()).moves;
+    std::ranges::reverse(moves);
+    return moves;
+  }
+
+  /// Returns the commits that `move` has replaced in the run's partitions of `input`.
+  GroupRecord commits_before(const Move& move, const std::string& input) const {
+    GroupRecord record;
+    for (const auto& [at, entry] : move.before) {
+      if (at.topic != input || !run_.partitions.contains(at) || !entry.offset ||
+          has_other_id(mark_.inputs, input, StageMark::short_id(entry.topic_id)))
+        continue;
+      record.offsets[at].offset = *entry.offset;
+      record.offsets[at].metadata = entry.metadata.value_or("");
+    }
+    return record;
+  }
+
+  /// Returns the group's commits in `input` as they were when it last had one of the `targets`.
+  GroupRecord last_commits_for(const std::set<std::string>& targets,
+                               const std::string& input) const {
+    GroupRecord record;
+    for (const Move& move : recent_moves()) {
+      const GroupRecord before = commits_before(move, input);
+      for (const auto& [at, commit] : before.offsets)
+        record.offsets[at].offset = commit.offset;
+      for (const OffsetValue& named : before.offsets | std::views::values) {
+        const CommitNote note = CommitNote::parse(named.metadata);
+        if (std::ranges::none_of(note.targets, [&](auto& name) { return targets.contains(name); }))
           continue;
-        deleted.offsets[at].offset = *entry.offset;
-        deleted.offsets[at].metadata = entry.metadata.value_or("");
+        // The move of a rebuild has only the offsets.
+        for (OffsetValue& commit : record.offsets | std::views::values)
+          commit.metadata = named.metadata;
+        return record;
       }
+    }
+    return {};
+  }
+
+  /// A rebuild empties only the last targets. Those may have been a mistake, so that the first run
+  /// after it returns to a target which is still filled.
+  Result<void> check_former_targets(const std::string& input) {
+    OffsetsAfter starts;
+    for (const auto& [at, commit] : commits_in(run_.record, input))
+      if (is_restart(commit.metadata)) starts[at] = commit.offset;
+    if (starts.empty()) return {};
+    std::set<std::string> unemptied = run_.note.targets;
+    for (const std::string& name : CommitNote::newest(run_.record, input).targets)
+      unemptied.erase(name);
+    if (unemptied.empty()) return {};
+    const GroupRecord former = last_commits_for(unemptied, input);
+    TRY_ASSIGN(const auto target, doubled_target(admin_, former, starts, unemptied));
+    if (!target) return {};
+    return fail(Errc::kConflict,
+                fmt::format("group '{}' was rebuilt with another target, but '{}' still holds its "
+                            "results, so they would be stored twice",
+                            group_, *target),
+                {"to compute them again, first run: " + spool_command("topics delete " + *target),
+                 accept_hint("to go on anyway", group_)});
+  }
+
+  /// The history has the commits that a deletion has removed.
+  Result<void> check_deleted(const std::string& input) {
+    for (const Move& move : recent_moves()) {
+      OffsetsAfter starts;
+      for (const TopicPartition& at : move.before | std::views::keys)
+        if (at.topic == input && run_.partitions.contains(at)) starts[at] = std::nullopt;
       if (starts.empty()) continue;
+      const GroupRecord deleted = commits_before(move, input);
       // One name may serve for several ranges, as in the repair of skipped records.
       const bool is_other_range =
           run_.has_start && CommitNote::newest(deleted, input).stage != run_.note.stage;

@@ -57,6 +57,34 @@ def test_a_chain_is_computed_again(run):
 
 
 @on_directory_and_cluster
+def test_a_rebuild_after_a_mistyped_target_doubles_nothing(run):
+    for partition in 0, 1:  # The mistyped run reads a partition with and without earlier records.
+        raw, target = f"raw{partition}", f"out{partition}"
+        job = f"consume {raw} -g {target} --to "
+        run(f"topics create {raw} -p 2")
+        run.put(raw, 1, 2, options="-p 0")
+        run(job + target)
+        run.put(raw, 3, options=f"-p {partition}")
+        run(job + f"typo{partition}")
+        run.rebuild(target)
+        run.refused(job + target, f"'{target}' still holds its results")
+        run.paste(*[("compute them again", "-y"), ("go on anyway",)][partition])
+        run(job + target)
+        equal(run.numbers(target), [[1, 2, 3], [1, 1, 2, 2, 3]][partition])
+
+
+def test_a_rebuilt_stage_may_move_to_the_target_of_another(root):
+    run = StageShell(root)
+    run.put("raw", 1)
+    run.put("more", 2)
+    run(clean())
+    run("consume more -g more --to all")
+    run.rebuild("clean")
+    run("consume raw -g clean --to all")
+    equal(run.numbers("all"), [1, 2])
+
+
+@on_directory_and_cluster
 def test_produced_records_are_a_doubt(run):
     run.put("raw", 1, "true")
     job = f"{clean()} --dead-letter letters"
