@@ -43,7 +43,7 @@ void report_rebuilt(const std::set<std::string>& topics, const std::string& keep
   if (!topics.empty())
     console().event(
         "the next 'topics backup' needs -y, and a replay of an emptied topic needs a new target");
-  console().event("to go back, run the stage with its old command, and rebuild again");
+  console().event("to go back, return to the stage's old command, rebuild again, and run it");
 }
 
 }  // namespace

@@ -4,11 +4,11 @@
 #include <fmt/ranges.h>
 
 #include "base/shell_words.h"
-#include "runtime/state_hint.h"
 
 namespace spool {
 
-std::string fresh_start_hint(Admin& admin, const std::string& group, const CommitNote& note) {
+std::string fresh_start_hint(Admin& admin, const std::string& group, const CommitNote& note,
+                             std::string_view without_readers) {
   // Without the right to list groups, no reader is known.
   const auto all =
       admin.describe_groups([](const std::string&) { return true; }).value_or(Admin::Groups());
@@ -28,7 +28,7 @@ std::string fresh_start_hint(Admin& admin, const std::string& group, const Commi
     read.insert(input);
     if (!its.targets.empty() || !its.store.empty()) rebuildable.insert(name);
   }
-  if (read.empty()) return std::string(kNewJobHint);
+  if (read.empty()) return std::string(without_readers);
   for (const auto& [key, its] : stages)
     if (its.writes(*read.begin()))
       return fmt::format("keep the target '{}', which has readers; {}", *read.begin(),

@@ -73,6 +73,23 @@ def test_a_rebuild_after_a_mistyped_target_doubles_nothing(run):
         equal(run.numbers(target), [[1, 2, 3], [1, 1, 2, 2, 3]][partition])
 
 
+@on_directory_and_cluster
+def test_a_mistyped_target_is_repaired_with_its_readers(run):
+    first, second = "consume raw -g first --unique .n --to ", "consume middle -g second --to last"
+    run.put("raw", 1)
+    run(first + "middle")
+    run(second)
+    run.put("raw", 2)
+    run(first + "muddle")
+    run.paste("plan a rebuild", "-y")
+    run.refused(first + "middle", "rebuild the readers, and then delete 'middle' and 'muddle'")
+    run.paste("start afresh", "-y")
+    run("topics delete middle muddle -y")
+    run(first + "middle")
+    run.quietly(second)
+    equal(run.numbers("last"), [1, 2])
+
+
 def test_a_rebuilt_stage_may_move_to_the_target_of_another(root):
     run = StageShell(root)
     run.put("raw", 1)

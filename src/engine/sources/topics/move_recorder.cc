@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "backend/commit_note.h"
+#include "backend/stage_mark.h"
 #include "base/shell_words.h"
 
 namespace spool {
@@ -130,6 +130,8 @@ void MoveRecorder::warn(const std::string& text, bool recorded) const {
                                    spool_command(fmt::format("reset-offsets -g {} --undo={}",
                                                              shell_word(group_), *number_))
                              : reset_back_hint(group_, before_));
+  else
+    hints.push_back(rebuild_hint(group_));
   // After a run with a wrong target, it is the right run that warns.
   if (recorded && !targets_.empty())
     hints.push_back("if an earlier run was the mistake, find it in the history; run: " +
