@@ -18,7 +18,8 @@ constexpr std::size_t kPostgresFlushBytes = std::size_t{64} << 10;
 
 /// The name is tried as SQL reads it, and then as it is written. to_regclass() fails on a name that
 /// is no SQL. A domain has the output function and the category of its base type. A type counts as
-/// text if the empty text is one of its values.
+/// text if the empty text is one of its values. pg_get_serial_sequence() would fail on a column
+/// that is renamed or dropped after the query's snapshot.
 constexpr const char* kPostgresDescribe = R"sql(
   with found as materialized (
     select c.oid, format('%s.%I', relnamespace::regnamespace, relname) as name, concat(
@@ -57,7 +58,10 @@ constexpr const char* kPostgresDescribe = R"sql(
       case when attidentity = 'a' then 'i' end,
       case when atthasdef or t.typdefault is not null or attidentity <> '' then 'd' end,
       case when strpos(col_description(attrelid, attnum), $2) > 0 then 'o' end),
-    case when atthasdef then pg_get_serial_sequence(name, attname) end
+    (select format('%s.%I', s.relnamespace::regnamespace, s.relname)
+      from pg_depend join pg_class s on s.oid = objid and s.relkind = 'S'
+      where atthasdef and classid = s.tableoid and refclassid = s.tableoid
+        and refobjid = attrelid and refobjsubid = attnum and deptype = 'a' limit 1)
   from found join pg_attribute on attrelid = found.oid join pg_type t on t.oid = atttypid
     left join pg_type base on base.oid = t.typbasetype
     left join pg_type e on e.oid =

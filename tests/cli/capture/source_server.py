@@ -196,5 +196,17 @@ def test_locked_table_times_out(root):
     equal(db.slots() + db.publications(), [])
 
 
+def test_migration_during_the_description(root):
+    """The query that describes a partitioned table has its snapshot before it waits for the migration."""
+    db = Source(root)
+    db.sql("""create table t (id int primary key, renamed int default 1, dropped serial) partition by hash (id);
+        create table part partition of t for values with (modulus 1, remainder 0); insert into t values (7)""")
+    with db.open_transaction("alter table t rename renamed to n; alter table t drop dropped"):
+        job, said = db.capture_beside("--compare")
+        eventually("the wait", lambda: db.sql("select 1 from pg_locks where not granted"))
+    assert job.wait(PATIENCE) == 0, said.read_text()
+    equal(db.topic_rows(), [{"id": 7, "n": 1}])
+
+
 if __name__ == "__main__":
     main(globals())
