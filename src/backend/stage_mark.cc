@@ -35,6 +35,15 @@ StageMark::Topics parse_marked_topics(std::string_view list) {
   return out;
 }
 
+/// An earlier hint may have filled the directory `name`.
+std::string unused_directory(std::string_view name) {
+  std::string directory(name);
+  std::error_code ignored;
+  for (int n = 2; std::filesystem::exists(directory, ignored); ++n)
+    directory = fmt::format("{}-{}", name, n);
+  return directory;
+}
+
 }  // namespace
 
 StageMark StageMark::parse(std::string_view metadata) {
@@ -121,13 +130,16 @@ Result<void> check_not_held(std::string_view group, std::string_view topic,
 }
 
 std::string rebuild_command(std::string_view groups, std::string_view keep) {
-  std::string directory(keep.empty() ? "before-rebuild" : keep);
-  // An earlier rebuild may have filled the usual one.
-  std::error_code ignored;
-  for (int n = 2; keep.empty() && std::filesystem::exists(directory, ignored); ++n)
-    directory = fmt::format("before-rebuild-{}", n);
+  const std::string directory =
+      keep.empty() ? unused_directory("before-rebuild") : std::string(keep);
   return spool_command(
       fmt::format("reset-offsets{} --rebuild --keep {}", groups, shell_word(directory)));
+}
+
+std::string copy_hint(std::string_view topic) {
+  return "before you delete it, keep a copy; run: " +
+         spool_command(
+             fmt::format("replay {} --to-dir {}", topic, unused_directory("before-delete")));
 }
 
 std::string restore_hint(std::string_view topic) {

@@ -65,6 +65,8 @@ struct StageMark {
 [[nodiscard]] std::string rebuild_command(std::string_view groups, std::string_view keep = {});
 [[nodiscard]] std::string rebuild_hint(std::string_view group);
 [[nodiscard]] std::string restore_hint(std::string_view topic);
+/// Goes before a hint that deletes `topic`, in which other writers may have records.
+[[nodiscard]] std::string copy_hint(std::string_view topic);
 /// Returns a hint that begins with `purpose`, and whose command accepts a change of the stage.
 [[nodiscard]] std::string accept_hint(std::string_view purpose, std::string_view group);
 

@@ -277,12 +277,13 @@ class RunRules {
     TRY_ASSIGN(const auto target, doubled_target(admin_, former, starts, unemptied));
     if (!target) return {};
     const std::string without_readers =
-        "to compute them again, first run: " + spool_command("topics delete " + *target);
+        "to compute them again, run: " + spool_command("topics delete " + *target);
     return fail(Errc::kConflict,
                 fmt::format("group '{}' was rebuilt with another target, but '{}' still holds its "
                             "results, so they would be stored twice",
                             group_, *target),
-                {fresh_start_hint(admin_, group_, {.targets = {*target}}, without_readers),
+                {copy_hint(*target),
+                 fresh_start_hint(admin_, group_, {.targets = {*target}}, without_readers),
                  accept_hint("to go on anyway", group_)});
   }
 

@@ -68,9 +68,13 @@ def test_a_rebuild_after_a_mistyped_target_doubles_nothing(run):
         run(job + f"typo{partition}")
         run.rebuild(target)
         run.refused(job + target, f"'{target}' still holds its results")
+        run.paste("keep a copy")
+        run.refused(job + target)
         run.paste(*[("compute them again", "-y"), ("go on anyway",)][partition])
         run(job + target)
         equal(run.numbers(target), [[1, 2, 3], [1, 1, 2, 2, 3]][partition])
+        copy = run.folder / ["before-delete", "before-delete-2"][partition]
+        equal(spool(copy, "consume", target, "--jq", ".n").split(), ["1", "2"])
 
 
 @on_directory_and_cluster
