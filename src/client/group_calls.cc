@@ -142,6 +142,12 @@ Result<std::map<TopicPartition, OffsetValue>> fetch_offsets(Connection& server,
   return receive_fetch(server);
 }
 
+bool is_stored(const OffsetChange& commit, const std::map<TopicPartition, OffsetValue>& stored) {
+  const auto found = stored.find(commit.at);
+  return found != stored.end() && found->second.offset == commit.offset &&
+         found->second.metadata == without_witness(commit.metadata);
+}
+
 Result<std::vector<ErrorCode>> retain_offsets(Connection& server,
                                               std::vector<RepeatedCommit> commits) {
   for (const auto& [who, offsets] : commits)
@@ -149,11 +155,7 @@ Result<std::vector<ErrorCode>> retain_offsets(Connection& server,
   for (auto& [who, offsets] : commits) {
     if (who.generation >= 0) continue;
     TRY_ASSIGN(const auto stored, receive_fetch(server));
-    std::erase_if(offsets, [&](const OffsetChange& own) {
-      const auto found = stored.find(own.at);
-      return found == stored.end() || found->second.offset != own.offset ||
-             found->second.metadata != without_witness(own.metadata);
-    });
+    std::erase_if(offsets, [&](const OffsetChange& own) { return !is_stored(own, stored); });
   }
   const auto no_id = [](const std::string& /*topic*/) { return std::optional<Uuid>(); };
   std::vector<kafka::OffsetCommitRequest> requests;

@@ -45,6 +45,9 @@ using TopicId = std::function<std::optional<Uuid>(const std::string& topic)>;
 
 [[nodiscard]] Result<std::map<TopicPartition, OffsetValue>> fetch_offsets(Connection& server,
                                                                           const std::string& group);
+/// Returns whether the result of fetch_offsets() has the offset and the metadata of `commit`.
+[[nodiscard]] bool is_stored(const OffsetChange& commit,
+                             const std::map<TopicPartition, OffsetValue>& stored);
 
 struct RepeatedCommit {
   Committing who;

@@ -343,6 +343,8 @@ ConsumeEnding ConsumeLoop::shut_down(Result<void> done) {
       if (group_.commits()) error.context += ": its final offsets are not committed";
       end.done = fail(error);
     }
+  // close() takes a late commit back, so it must know a deletion that only a fetch has found.
+  if (!end.done && end.done.error().code == Errc::kDeleted) (void)consumer_.deleted_topics(true);
   end.left_group = consumer_.close();
   // A reader that waits for this exit still gets the last record, which is not committed.
   if (output_.pipe() != nullptr) {
