@@ -137,7 +137,7 @@ std::string rebuild_command(std::string_view groups, std::string_view keep) {
 }
 
 std::string copy_hint(std::string_view topic) {
-  return "before you delete it, keep a copy; run: " +
+  return "if others write to it too, keep a copy, and produce their records again later; run: " +
          spool_command(
              fmt::format("replay {} --to-dir {}", topic, unused_directory("before-delete")));
 }

@@ -41,8 +41,10 @@ std::string fresh_start_hint(Admin& admin, const std::string& group, const Commi
   const std::string names = fmt::format("'{}'", fmt::join(targets, "' and '"));
   if (rebuildable.empty())
     return fmt::format("to start afresh, delete {}; the readers then get all results again", names);
-  return fmt::format("to start afresh, rebuild the readers, and then delete {}; first run: {}",
-                     names, joint_rebuild_command(rebuildable));
+  // A reader that ran between these steps would store the old results again.
+  return fmt::format(
+      "to start afresh, pause the pipeline, rebuild the readers, and then delete {}; first run: {}",
+      names, joint_rebuild_command(rebuildable));
 }
 
 std::string joint_rebuild_command(const std::set<std::string>& groups, std::string_view keep) {

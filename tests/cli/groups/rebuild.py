@@ -86,12 +86,36 @@ def test_a_mistyped_target_is_repaired_with_its_readers(run):
     run.put("raw", 2)
     run(first + "muddle")
     run.paste("plan a rebuild", "-y")
-    run.refused(first + "middle", "rebuild the readers, and then delete 'middle' and 'muddle'")
+    run.refused(first + "middle", "pause the pipeline, rebuild the readers, and then delete 'middle' and 'muddle'")
     run.paste("start afresh", "-y")
     run("topics delete middle muddle -y")
     run(first + "middle")
     run.quietly(second)
     equal(run.numbers("last"), [1, 2])
+
+
+@on_directory_and_cluster
+def test_a_rebuild_after_the_corrected_run_empties_the_right_target(run):
+    job = "consume raw -g first --unique .n --to "
+    for n, target in enumerate(("out", "typo", "out")):
+        run.put("raw", n)
+        run(job + target)
+    run.rebuild("first")
+    run.quietly(job + "out")
+    equal(run.numbers("out"), [0, 1, 2])
+
+
+@on_directory_and_cluster
+def test_the_way_on_after_an_input_is_deleted(run):
+    job = "consume raw -g copy --to out"
+    run.put("raw", 1)
+    run(job)
+    run("topics delete raw -y")
+    assert "delete or empty the readers' targets" in run.said, run.said
+    run("topics delete out -y")
+    run.put("raw", 1, 2)
+    run(job)
+    equal(run.numbers("out"), [1, 2])
 
 
 def test_a_rebuilt_stage_may_move_to_the_target_of_another(root):
