@@ -38,6 +38,10 @@ class Log {
       return std::find(lines_.begin(), lines_.end(), line) != lines_.end();
     });
   }
+  [[nodiscard]] bool has_lines(std::size_t count) {
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, kPatience, [&] { return lines_.size() >= count; });
+  }
   [[nodiscard]] bool mentions(const std::string& text) {
     std::unique_lock lock(mutex_);
     return changed_.wait_for(lock, kPatience, [&] {
@@ -143,14 +147,14 @@ TEST_F(PeerThreads, ADeadProcessIsToldOnceAndItsReturnIsNoticed) {
   answer_yes(*two);
   ASSERT_TRUE(reaches(*one, 2));
   EXPECT_TRUE(log.lines().empty());
-  for (int life = 1; life <= 2; ++life) {
+  for (std::size_t life = 1; life <= 2; ++life) {
     two.reset();
-    ASSERT_TRUE(log.has("gone 2"));
+    ASSERT_TRUE(log.has_lines(life));
     EXPECT_EQ(ask(*one, 2, "x"), error(Errc::kUnreachable));
     two = open(2);
     answer_yes(*two);
     ASSERT_TRUE(reaches(*one, 2));
-    EXPECT_EQ(log.lines(), std::vector<std::string>(static_cast<std::size_t>(life), "gone 2"));
+    EXPECT_EQ(log.lines(), std::vector<std::string>(life, "gone 2"));
   }
 }
 
