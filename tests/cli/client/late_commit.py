@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: threads
 """A commit that is under way while its topic is deleted and created again skips no record of the new topic."""
 
 import subprocess
