@@ -9,11 +9,11 @@ import contextlib
 import json
 import os
 import random
-import re
 import subprocess
 
 import search_path  # noqa: F401
 from captured_tables import LARGE, Source, main
+from diagnostics import without_torn_batches
 from harness import equal
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
@@ -70,13 +70,8 @@ class Application:
         return ";\n".join(steps)
 
 
-def unexpected(said):
-    """A kill during a write leaves part of a batch, which the next run cuts off and reports."""
-    return re.sub(r"spool: warning: t-\d: truncated the last .*\n(hint: to salvage .*\n)?", "", said)
-
-
 def check(db, application):
-    equal(unexpected(db.capture(OPTIONS)), "")
+    equal(without_torn_batches(db.capture(OPTIONS)), "")
     db.check_equal(f"select {', '.join(['id', 'version', 'body', *application.added])} from t")
     rows = [(op, row) for _, op, row in db.records() if row]
     assert not [row for _, row in rows if "SECRET" in row.values()]
@@ -98,7 +93,7 @@ def run(db, seed):
         with contextlib.suppress(subprocess.TimeoutExpired):
             job.wait(timing.random() ** 2 * 0.5)
         job.kill()
-        assert job.wait() <= 0 and not unexpected(said.read_text()), said.read_text()
+        assert job.wait() <= 0 and not without_torn_batches(said.read_text()), said.read_text()
         if number % 5 == 0:
             check(db, application)
     equal(len(db.publications()), 1)
